@@ -173,6 +173,9 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 func (d *DaemonConfig) checkNATSSectionAndSetDefaults(t strict.Table) {
 	n := &d.NATS
 	requireCertificateAndKeyTogether(t.Subtable("tls"), n.TLS)
+	if t.HasKey("retention") && n.Retention < minRetention {
+		t.AddError("retention", "retention must be at least "+minRetention.String(), `write it like "90d", or remove it for 400 days`)
+	}
 	if n.IsEmbedded() {
 		rejectKeys(t, []string{"creds_file", "nkey_file", "user", "password_file", "password_env", "token_file", "token_env", "domain", "max_bytes", "tls", "create_streams", "replicas", "partitioned"}, "is only for external clusters", "remove it, or set url")
 		if n.StoreDir == "" {
@@ -193,9 +196,6 @@ func (d *DaemonConfig) checkNATSSectionAndSetDefaults(t strict.Table) {
 	t.AddJoinedErrors(login.CheckNATS(n.NATSLogin, n.CredsFile+n.NKeyFile != ""))
 	if strings.ContainsAny(n.JetStreamDomain, ".*> \t\r\n") {
 		t.AddError("domain", "domain must be one word, without dots or wildcards", "copy it from the server's jetstream block")
-	}
-	if t.HasKey("retention") && n.Retention < minRetention {
-		t.AddError("retention", "retention must be at least "+minRetention.String(), `write it like "90d", or remove it for 400 days`)
 	}
 	if t.HasKey("max_bytes") && n.MaxStreamBytes < 1<<20 {
 		t.AddError("max_bytes", "max_bytes must be at least 1048576", "write 1073741824 for 1 GiB, or remove it for no limit")

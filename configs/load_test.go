@@ -132,6 +132,8 @@ func TestLoadDaemonConfigProblems(t *testing.T) {
 		"NATS user without a password":       {minimalDaemonTOML + "[nats]\nurl = 'nats://x'\nuser = 'u'", "need each other"},
 		"two NATS logins":                    {minimalDaemonTOML + "[nats]\nurl = 'nats://x'\ntoken_env = 'T'\ncreds_file = 'c'", "only one login"},
 		"NATS domain with a dot":             {minimalDaemonTOML + "[nats]\nurl = 'nats://x'\ndomain = 'a.b'", "one word"},
+		"retention in minutes":               {minimalDaemonTOML + "[nats]\nretention = '90m'", "retention must be at least 30d"},
+		"a day on an external NATS":          {minimalDaemonTOML + "[nats]\nurl = 'nats://x'\nretention = '1d'", "retention must be at least 30d"},
 		"max_bytes in another unit":          {minimalDaemonTOML + "[nats]\nurl = 'nats://x'\nmax_bytes = 10", "at least 1048576"},
 		"two clouds":                         {minimalDaemonTOML + "sigv4 = {}\ngoogle_iam = {}", "only one of"},
 		"AWS key without its secret":         {minimalDaemonTOML + "sigv4 = { access_key = 'A' }", "source of the secret_key"},

@@ -49,7 +49,10 @@ func newWatchedPlan(e watcher.Entry, before *watchedPlan) *watchedPlan {
 
 // isNewerThan takes nil for no plan.
 func (p *watchedPlan) isNewerThan(other *watchedPlan) bool {
-	return p != nil && (other == nil || p.WatchSeq > other.WatchSeq)
+	if p == nil {
+		return false
+	}
+	return other == nil || p.WatchSeq > other.WatchSeq
 }
 
 // newRuleDefinition leaves out the rule's mode and severity, so that it keeps its record when they change.

@@ -34,7 +34,8 @@ func (j *Journal) copyBudgetLane(ctx context.Context) error {
 // readBudgetMessages also returns how many of them are from the copy.
 func (j *Journal) readBudgetMessages(ctx context.Context) (messages []wire.Message, copied int, err error) {
 	if j.keeper.Load() != nil { // commands may not read the facts
-		if messages, err = j.readValidBudgetCopy(ctx); err != nil {
+		messages, err = j.readValidBudgetCopy(ctx)
+		if err != nil {
 			return nil, 0, err
 		}
 	}

@@ -72,7 +72,8 @@ type position struct {
 }
 
 func startsLane(e watcher.Entry) bool {
-	return e.UnreadableReason == "" && (e.Kind == watcher.EntryWatchOpened || e.Kind == watcher.EntryWatchClosed)
+	hasLedger := e.Kind == watcher.EntryWatchOpened || e.Kind == watcher.EntryWatchClosed
+	return hasLedger && e.UnreadableReason == ""
 }
 
 // Run returns nil when ctx ends.

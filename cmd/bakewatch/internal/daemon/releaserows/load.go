@@ -36,7 +36,8 @@ func (k *Keeper) load(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	l := loader{Keeper: k, saved: saved, behind: map[rules.LaneID]uint64{}, pending: map[rules.LaneID][]watcher.Entry{}}
-	if l.nextSeq, err = k.Journal.NextSeq(ctx); err != nil {
+	l.nextSeq, err = k.Journal.NextSeq(ctx)
+	if err != nil {
 		return 0, err
 	}
 	if err := k.Journal.LoadEntriesToRebuildEachLane(ctx, l.loadLane); err != nil {
