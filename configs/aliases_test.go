@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bakewatch/bakewatch/configs"
-	_ "github.com/bakewatch/bakewatch/internal/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/kubetest"
-	"github.com/bakewatch/bakewatch/internal/argotest"
+	"github.com/bakewatch/bakewatch/internal/testkit/argotest"
 )
 
 // The guide's values come in between.

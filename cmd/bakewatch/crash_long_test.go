@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )

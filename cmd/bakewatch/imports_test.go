@@ -60,7 +60,7 @@ const userFilePackage = "internal/userfile"
 const panicsPackage = "internal/panics"
 
 // testHelperPackages serve the tests of several top-level folders.
-var testHelperPackages = []string{"internal/argotest", "internal/gittest", "internal/giteatest", "internal/memseries", "internal/testheap", "internal/testsize"}
+var testHelperPackages = []string{"internal/testkit/..."}
 
 // picturePackage holds the types that rules judge from.
 const picturePackage = "internal/judge/picture"
@@ -138,7 +138,7 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
 		{"watcher/a.go", `import "` + modulePathPrefix + `internal/userfile"`, "must not do IO"},
 		{"internal/evaluate/a_test.go", `import "` + modulePathPrefix + `watcher"`, "is above"},
-		{"internal/giteatest/a.go", `import "` + modulePathPrefix + `integrations/freeport"`, "is above"},
+		{"internal/testkit/giteatest/a.go", `import "` + modulePathPrefix + `integrations/freeport"`, "is above"},
 		{"internal/judge/picture/a.go", `import "` + modulePathPrefix + `rules"`, ""},
 		{"internal/judge/picture/a.go", `import "` + modulePathPrefix + `rules/counting"`, "only types"},
 		{"internal/judge/picture/a.go", `import "github.com/prometheus/prometheus/promql/parser"`, "no PromQL"},
@@ -184,7 +184,7 @@ func findImportAndPurityProblems(t *testing.T, name string, source []byte) (prob
 	if err != nil {
 		t.Fatal(err)
 	}
-	folder, inTest := path.Dir(name), strings.HasSuffix(name, "_test.go") || slices.Contains(testHelperPackages, path.Dir(name))
+	folder, inTest := path.Dir(name), strings.HasSuffix(name, "_test.go") || matchesAnyPackagePattern(testHelperPackages, path.Dir(name))
 	report := func(n ast.Node, problem string) {
 		if problem != "" {
 			problems = append(problems, fmt.Sprintf("%s: %s %s", files.Position(n.Pos()), folder, problem))
@@ -246,7 +246,7 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 	switch {
 	case folder == picturePackage && imported != "rules" && !inTest:
 		return "it holds only types, and may import nothing but rules itself"
-	case slices.Contains(testHelperPackages, imported) && !inTest && folder != "rules/internal/promtest" && from[0] != "cmd":
+	case matchesAnyPackagePattern(testHelperPackages, imported) && !inTest && folder != "rules/internal/promtest" && from[0] != "cmd":
 		return "that is only for tests"
 	case inTest && to[0] == "rules": // the tests of all floors may build a rule
 		return ""

@@ -26,7 +26,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
-	"github.com/bakewatch/bakewatch/internal/giteatest"
+	"github.com/bakewatch/bakewatch/internal/testkit/giteatest"
 )
 
 const (

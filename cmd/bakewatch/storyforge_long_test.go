@@ -15,7 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/bakewatch/bakewatch/integrations/freeport"
-	"github.com/bakewatch/bakewatch/internal/giteatest"
+	"github.com/bakewatch/bakewatch/internal/testkit/giteatest"
 )
 
 // storyForge is a real Gitea behind a proxy that can fail.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/internal/fleet"
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
 

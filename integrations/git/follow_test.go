@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/gittest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 func TestAConflictIsLeftToPeople(t *testing.T) {

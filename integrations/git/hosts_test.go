@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/internal/gittest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 // answers maps routes below a repository, such as "GET /pulls", to a status and a body.

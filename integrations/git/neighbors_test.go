@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/internal/gittest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 func TestRollbackLeavesTheVersionOfAnotherServiceToPeople(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/integrations/freeport"
-	"github.com/bakewatch/bakewatch/internal/giteatest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/testkit/giteatest"
 )
 
 // giteaRollback is a rollback in its own repository.

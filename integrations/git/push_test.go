@@ -9,8 +9,8 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/contract"
-	"github.com/bakewatch/bakewatch/internal/gittest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 func newReleasedRepository(t *testing.T) *gittest.Repository {

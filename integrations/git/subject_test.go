@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/internal/gittest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 func TestEveryMessageIsAConventionalCommit(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argocd"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/kubetest"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
-	"github.com/bakewatch/bakewatch/internal/argotest"
 	"github.com/bakewatch/bakewatch/internal/release"
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/argotest"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 const (

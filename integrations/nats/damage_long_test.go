@@ -5,7 +5,7 @@ package nats_test
 import (
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestManyRandomDamagesAreLoudAndHarmless(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
-	_ "github.com/bakewatch/bakewatch/internal/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/bakewatch/bakewatch/internal/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"

@@ -11,7 +11,7 @@ import (
 	engine "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/bakewatch/bakewatch/internal/memseries"
+	"github.com/bakewatch/bakewatch/internal/testkit/memseries"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
-	_ "github.com/bakewatch/bakewatch/internal/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"

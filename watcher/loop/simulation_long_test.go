@@ -5,7 +5,7 @@ package loop_test
 import (
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestEveryRollbackIsAuthorizedInLongRandomSimulation(t *testing.T) {

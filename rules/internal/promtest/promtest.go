@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/bakewatch/bakewatch/internal/memseries"
+	"github.com/bakewatch/bakewatch/internal/testkit/memseries"
 	"github.com/bakewatch/bakewatch/rules"
 	bound "github.com/bakewatch/bakewatch/rules/promql"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/exec"
 	"github.com/bakewatch/bakewatch/integrations/git"
-	"github.com/bakewatch/bakewatch/internal/gittest"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

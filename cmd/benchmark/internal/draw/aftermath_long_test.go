@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // Each claim of the report is a guarantee: about targets, acceptances, passes, pages, recoveries, and a person's rollback.

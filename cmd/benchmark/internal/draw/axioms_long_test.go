@@ -5,7 +5,7 @@ package draw
 import (
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // firstLongSeed is beyond those of the everyday tests.

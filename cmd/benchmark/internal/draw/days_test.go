@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/bakewatch/bakewatch/internal/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 )
 
 func TestRollbackOfDaysChangesWhatRunsEvenAfterARestart(t *testing.T) {

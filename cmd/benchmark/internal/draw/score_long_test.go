@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/scorecard"
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestScorecardIsAsRecorded(t *testing.T) {

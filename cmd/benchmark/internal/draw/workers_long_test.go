@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 const troubledWorkers = `fault=(errors|slowdown|route-errors|loses-route|tripled-mean) .*strategy=rolling .*instances=[1-4] `

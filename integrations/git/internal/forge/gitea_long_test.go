@@ -11,7 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
-	"github.com/bakewatch/bakewatch/internal/giteatest"
+	"github.com/bakewatch/bakewatch/internal/testkit/giteatest"
 )
 
 func TestRealGiteaPassesTheSuite(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
-	"github.com/bakewatch/bakewatch/internal/giteatest"
+	"github.com/bakewatch/bakewatch/internal/testkit/giteatest"
 )
 
 func newStatus(commit string, state commitstatus.State) commitstatus.Status {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/internal/giteatest"
+	"github.com/bakewatch/bakewatch/internal/testkit/giteatest"
 )
 
 const standInCommit = "18f3e63d05582537db6d183d9d557be09e1f90c8"

@@ -14,7 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
 	"github.com/go-git/go-git/v5/storage/memory"
 
-	"github.com/bakewatch/bakewatch/internal/gittest"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 func TestLargeFilesAreLeftOutAndNothingIsFetchedTwice(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/gittest"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 // onPush handles pushes after the client has seen the branches.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
-	"github.com/bakewatch/bakewatch/internal/gittest"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 const (

@@ -5,7 +5,7 @@ package livecheck
 import (
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestAnyMissingAnswerIsNeitherPassNorMistake(t *testing.T) {

@@ -5,7 +5,7 @@ package plantest_test
 import (
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestOutageAtAnyRequestChangesNoDecision(t *testing.T) {

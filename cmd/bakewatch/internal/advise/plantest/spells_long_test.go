@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
-	_ "github.com/bakewatch/bakewatch/internal/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"

@@ -12,7 +12,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/bakewatch/bakewatch/internal/gittest"
+	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
 )
 
 // Cluster is a kubetest.Cluster.
