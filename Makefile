@@ -58,7 +58,7 @@ STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
              TestHAProxyControl \
              TestBrowserAnswersByMouseBelowAProxysPath
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.
-SLOWEST    = ./cmd/bakewatch ./integrations/nats
+SLOWEST    = ./cmd/bakewatch/internal/e2e ./integrations/nats
 # The demo judges how fast its shop answers, and other tests would slow that down.
 ALONE      = ./cmd/bakewatch/internal/demo/
 # Every fuzz target as folder:name.
@@ -112,7 +112,7 @@ test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell 
 
 test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser
 	tools/kubernetes/install '$(KUBERNETES)'
-	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts
+	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch/internal/e2e ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts
 
 # Without DIST_ENV, it links what the tests have compiled. A static binary would compile everything again.
 # Likewise, the image gets the tests' Helm, if there is one.
@@ -151,13 +151,13 @@ tools/%/node_modules/.package-lock.json: tools/%/package-lock.json
 
 # With CI set, a missing browser is an error.
 screenshots: ## Take the pictures of the dashboard in docs/ from the demo (needs Chromium)
-	CI=true $(GO) test -tags long -count 1 -run '^TestScreenshots' ./cmd/bakewatch -screenshots
+	CI=true $(GO) test -tags long -count 1 -run '^TestScreenshots' ./cmd/bakewatch/internal/e2e -screenshots
 
 bench: ## Run the benchmarks (BENCH=regexp chooses)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
 
 intake: ## Measure how fast events are taken in, beside this machine's raw synced publishes
-	$(GO) test -run '^$$' -bench '^BenchmarkIntake$$' -benchtime 1x -timeout 20m ./cmd/bakewatch
+	$(GO) test -run '^$$' -bench '^BenchmarkIntake$$' -benchtime 1x -timeout 20m ./cmd/bakewatch/internal/e2e
 
 scale: build ## Measure 1,000 open watches beside a real Prometheus from PATH, and one query for each; about 3 minutes
 	@$(GO) run ./cmd/benchmark/scale $(SCALE)

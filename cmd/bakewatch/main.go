@@ -1,78 +1,11 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"errors"
-	"fmt"
-	"io"
 	"os"
-	"os/signal"
-	"regexp"
-	"strings"
-	"syscall"
-	_ "time/tzdata" // for calendars, because containers have no time zones
 
-	"github.com/bakewatch/bakewatch/internal/printable"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cli"
 )
 
 func main() {
-	os.Exit(realMain())
-}
-
-func realMain() int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	// After the first signal, restore the default: a second one ends the process at once.
-	context.AfterFunc(ctx, stop)
-	return runProgram(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
-}
-
-// runProgram runs a command line and returns its exit code.
-func runProgram(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	return newCLIProgram(stdin, stdout, stderr).run(ctx, args)
-}
-
-func (p *cliProgram) run(ctx context.Context, args []string) int {
-	p.stdout, p.stderr = printable.Writer{Raw: p.stdout}, printable.Writer{Raw: p.stderr}
-	root := newRootCommand(p)
-	root.SetArgs(args)
-	command, err := root.ExecuteContextC(ctx)
-	if err == nil {
-		return 0
-	}
-	if !p.hasCommandStarted { // cobra refused the arguments
-		err = &exitError{exitCode: exitCodeUsage, err: simplifyFlagError(err), hint: fmt.Sprintf("for help: %s --help", command.CommandPath())}
-	}
-	return p.printErrorAndReturnExitCode(err)
-}
-
-// exclusiveFlagsErrorPattern matches cobra's error about flags that exclude each other.
-var exclusiveFlagsErrorPattern = regexp.MustCompile(`^if any flags in the group \[.*\] are set none of the others can be; \[(.*)\] were all set$`)
-
-func simplifyFlagError(err error) error {
-	found := exclusiveFlagsErrorPattern.FindStringSubmatch(err.Error())
-	if found == nil {
-		return err
-	}
-	return fmt.Errorf("--%s can't be combined", strings.ReplaceAll(found[1], " ", " and --"))
-}
-
-// printErrorAndReturnExitCode prints an error with its hint, and returns its exit code.
-func (p *cliProgram) printErrorAndReturnExitCode(err error) int {
-	code := exitCodeFailed
-	var e *exitError
-	if errors.As(err, &e) {
-		code = e.exitCode
-	}
-	if e == nil || e.err != nil {
-		fmt.Fprintln(p.stderr, "bakewatch:", replaceUnprintable(err.Error()))
-	}
-	if hint := cmp.Or(hintOfHTTPError(err), cmp.Or(e, &exitError{}).hint); hint != "" {
-		fmt.Fprintln(p.stderr, hint)
-	}
-	if refusal, ok := errors.AsType[*olderDaemonError](err); ok {
-		fmt.Fprintln(p.stderr, toPrintableLine(refusal.advise()))
-	}
-	return code
+	os.Exit(cli.Main())
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Release is the release that this source is, or leads to. All else takes its version from here.
-// After you change it, go test ./cmd/bakewatch -run ReleasesVersion -update copies it into the chart and the templates.
+// After you change it, go test ./cmd/bakewatch/internal/repotest -run ReleasesVersion -update copies it into the chart and the templates.
 const Release = "0.5.0"
 
 // IsReleased is true only in the commit of Release. Unlike a Git tag, it reaches every clone.

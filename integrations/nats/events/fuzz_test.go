@@ -12,7 +12,7 @@ import (
 )
 
 func listToolPayloads(t testing.TB) []string {
-	files, _ := filepath.Glob("../../../cmd/bakewatch/testdata/tools/*/*.json")
+	files, _ := filepath.Glob("../../../cmd/bakewatch/internal/e2e/testdata/tools/*/*.json")
 	if len(files) == 0 {
 		t.Fatal("no payloads of tools")
 	}

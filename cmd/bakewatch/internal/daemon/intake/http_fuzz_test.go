@@ -26,7 +26,7 @@ func FuzzHTTPEvents(f *testing.F) {
 	f.Add(uint8(0), "", "", []byte(native))
 	f.Add(uint8(0), "application/cloudevents-batch+json", "", []byte("["+cloudEvent+", 1]"))
 	f.Add(uint8(1), "", "service=shop", []byte("payload="+url.QueryEscape(`{"version": 1.10, "state": "pending"}`)))
-	recorded, _ := filepath.Glob("../../../testdata/tools/*/*.json")
+	recorded, _ := filepath.Glob("../../e2e/testdata/tools/*/*.json")
 	for _, file := range recorded {
 		body, _ := os.ReadFile(file)
 		f.Add(uint8(0), "application/json", "", body)

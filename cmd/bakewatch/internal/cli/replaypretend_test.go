@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestPretendedDeploymentIsBlamedForTroubleThatNoReleaseCaused(t *testing.T) {
+	skipSlowReplay(t)
+	for name, past := range map[string][]pastVersion{
+		"without a known deployment": {{"1.1", 0, 300, 0.002}},
+		"after a deployment":         {{"1.0", 0, 240, 0.002}, {"1.1", 240, 300, 0.002}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplayTest(t, "http://127.0.0.1:9")
+			writePastMetrics(t, r.metricsFile, append(past, pastVersion{"1.1", 300, 368, 0.002}, pastVersion{"1.1", 368, 470, 0.5}))
+			r.replayFile("--since", "4h", "--pretend", "10", "--enforce")
+			if want := "shop: 1 of 3 blamed, 1 paged, 1 rolled back."; !strings.Contains(r.stdout.String(), want) {
+				t.Errorf("%q is missing in:\n%s", want, r.stdout.String())
+			}
+		})
+	}
+}
