@@ -56,7 +56,7 @@ type Owner struct {
 	lastFullBatchOfEventsAt time.Time
 	renames                 atomic.Pointer[map[rules.LaneID][]rename.Rename] // by the new lane
 
-	states             lanes.Slots[laneState]
+	states             lanes.Slots[*laneState] // by value, each importer would compile a wrapper for every method of Lane
 	changeCount        atomic.Uint64
 	statusEntryLimiter *rate.Limiter
 	journalProblems    atomic.Pointer[[]JournalProblem] // as of the last tick
@@ -170,7 +170,11 @@ type laneState struct {
 func (o *Owner) getOrCreateLaneState(id rules.LaneID) *laneState { return o.stateOf(o.lanes.Get(id)) }
 
 func (o *Owner) stateOf(h *lanes.State) *laneState {
-	state := o.states.Of(h)
+	slot := o.states.Of(h)
+	if *slot == nil {
+		*slot = &laneState{}
+	}
+	state := *slot
 	state.State = h
 	return state
 }

@@ -81,7 +81,7 @@ func (e *Server) closeAndReopenStore(ctx context.Context, cause error, whileClos
 	e.outage.Store(&outage)
 	e.cfg.Log.Error("the store is closed until its disk has space", slog.Any("error", outage))
 	// Otherwise one stream may still accept events that the journal can't record.
-	if err := e.server.Load().ShutdownJetStream(); err != nil {
+	if err := e.current().ShutdownJetStream(); err != nil {
 		return err
 	}
 	if err := whileClosed(ctx, outage); err != nil {

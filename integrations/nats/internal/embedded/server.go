@@ -2,6 +2,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,10 +32,24 @@ type Config struct {
 	Log                     *slog.Logger
 }
 
+// natsServer is a server.Server. Go compiles that type's generic parts again in each package that can reach it
+// through a field, so Server holds only this interface.
+type natsServer interface {
+	InProcessConn() (net.Conn, error)
+	ReadyForConnections(wait time.Duration) bool
+	Running() bool
+	JetStreamEnabled() bool
+	ShutdownJetStream() error
+	Shutdown()
+	WaitForShutdown()
+}
+
 // Server is a NATS server in this process. It locks its store directory.
 type Server struct {
-	server         atomic.Pointer[server.Server] // replaced after a disk error
-	options        *server.Options
+	server         atomic.Pointer[natsServer] // replaced after a disk error
+	host           string
+	port           int
+	publicLoginKey string
 	serverLoginKey nkeys.KeyPair
 	cfg            Config
 	storeLock      *flock.Flock
@@ -66,14 +81,19 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if e.serverLoginKey, err = loadOrCreateServerLoginKey(cfg.StoreDir); err != nil {
 		return nil, err
 	}
-	if e.options, err = e.serverStartOptions(cfg); err != nil {
+	e.publicLoginKey, err = e.serverLoginKey.PublicKey()
+	if err != nil {
+		return nil, fmt.Errorf("read the store's key: %w", err)
+	}
+	e.host, e.port, err = cfg.parseListenAddress()
+	if err != nil {
 		return nil, err
 	}
 	return e, e.start(ctx)
 }
 
 func (e *Server) start(ctx context.Context) error {
-	s, err := server.NewServer(e.options.Clone())
+	s, err := server.NewServer(e.serverOptions())
 	if err != nil {
 		return fmt.Errorf("configure embedded NATS: %w", err)
 	}
@@ -81,48 +101,39 @@ func (e *Server) start(ctx context.Context) error {
 		return err
 	}
 	s.SetLoggerV2(e.log, false, false, false)
-	e.server.Store(s)
+	e.server.Store(new(natsServer(s)))
 	go s.Start()
 	if err := e.waitUntilReady(ctx); err != nil {
 		return err
 	}
 	if address, ok := s.Addr().(*net.TCPAddr); ok {
-		e.options.Port = address.Port // so that clients find the next server too
+		e.port = address.Port // so that clients find the next server too
 	}
 	return errors.Join(writeAddressFile(e.cfg.StoreDir, s.ClientURL()), storefiles.MarkStarted(e.cfg.StoreDir))
 }
 
+func (e *Server) current() natsServer { return *e.server.Load() }
+
 func (e *Server) stop() {
-	s := e.server.Load()
+	s := e.current()
 	s.Shutdown()
 	s.WaitForShutdown()
 }
 
 // InProcessConn implements nats.InProcessConnProvider.
-func (e *Server) InProcessConn() (net.Conn, error) { return e.server.Load().InProcessConn() }
+func (e *Server) InProcessConn() (net.Conn, error) { return e.current().InProcessConn() }
 
-func (e *Server) serverStartOptions(cfg Config) (*server.Options, error) {
-	host, port, err := cfg.parseListenAddress()
-	if err != nil {
-		return nil, err
-	}
-	if port == 0 {
-		port = server.RANDOM_PORT
-	}
-	public, err := e.serverLoginKey.PublicKey()
-	if err != nil {
-		return nil, fmt.Errorf("read the store's key: %w", err)
-	}
+func (e *Server) serverOptions() *server.Options {
 	return &server.Options{
 		ServerName: "bakewatch",
-		Host:       host,
-		Port:       port,
-		Nkeys:      []*server.NkeyUser{{Nkey: public}},
+		Host:       e.host,
+		Port:       cmp.Or(e.port, server.RANDOM_PORT),
+		Nkeys:      []*server.NkeyUser{{Nkey: e.publicLoginKey}},
 		JetStream:  true,
-		StoreDir:   cfg.StoreDir,
+		StoreDir:   e.cfg.StoreDir,
 		// By default, the server syncs every 2 minutes and can lose acknowledged writes.
-		SyncAlways: !cfg.IsScratch,
-		DontListen: cfg.IsScratch,
+		SyncAlways: !e.cfg.IsScratch,
+		DontListen: e.cfg.IsScratch,
 		MaxPayload: MaxPayload,
 		NoSigs:     true,
 
@@ -130,13 +141,13 @@ func (e *Server) serverStartOptions(cfg Config) (*server.Options, error) {
 		JetStreamMaxStore: 1 << 60,
 
 		DisableJetStreamBanner: true,
-	}, nil
+	}
 }
 
 // waitUntilReady waits until the server accepts connections. Reading a large store can take
 // long, so only the context limits the wait.
 func (e *Server) waitUntilReady(ctx context.Context) error {
-	for !e.server.Load().ReadyForConnections(100 * time.Millisecond) {
+	for !e.current().ReadyForConnections(100 * time.Millisecond) {
 		if err := e.log.fatalError(); err != nil {
 			return err
 		}
@@ -152,10 +163,10 @@ func (e *Server) checkHealth() error {
 	if err := e.log.fatalError(); err != nil {
 		return err
 	}
-	if !e.server.Load().Running() {
+	if !e.current().Running() {
 		return errors.New("embedded NATS has stopped")
 	}
-	if !e.server.Load().JetStreamEnabled() {
+	if !e.current().JetStreamEnabled() {
 		return errors.New("embedded NATS has disabled JetStream; see its errors in the log")
 	}
 	return nil
@@ -163,7 +174,7 @@ func (e *Server) checkHealth() error {
 
 // ClientOptions returns the options to connect without a socket.
 func (e *Server) ClientOptions() []nats.Option {
-	return []nats.Option{nats.InProcessServer(e), nats.Nkey(e.options.Nkeys[0].Nkey, e.serverLoginKey.Sign)}
+	return []nats.Option{nats.InProcessServer(e), nats.Nkey(e.publicLoginKey, e.serverLoginKey.Sign)}
 }
 
 // Close shuts the server down and unlocks the store. The server may not have started.
