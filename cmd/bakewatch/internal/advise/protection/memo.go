@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/panics"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 )
 
 const (
@@ -27,9 +27,9 @@ var errLate = errors.New("it hasn't answered yet")
 
 // memo limits and shares the calls to other servers. Its zero value is ready to use.
 type memo[T any] struct {
+	calls   probe.SharedCalls[T]
 	mu      sync.Mutex
 	servers map[string]*server
-	calls   map[string]*call[T]
 }
 
 // server keeps a Prometheus or an executor that hangs from holding up the others.
@@ -38,79 +38,45 @@ type server struct {
 	isAway atomic.Bool // for a while after a timeout, so that a hundred plans wait once
 }
 
-type call[T any] struct {
-	done  chan struct{}
-	value T
-	err   error
-}
-
-// get waits until ctx ends. A call that has started goes on, so that the next request gets a slow server's answer.
-func (m *memo[T]) get(ctx context.Context, serverName, key string, ask func(context.Context) (T, error)) (none T, _ error) {
-	c := m.startOrJoin(ctx, serverName, key, ask)
-	select {
-	case <-c.done:
-	case <-ctx.Done():
-	}
-	select {
-	case <-c.done: // a known answer counts even after ctx has ended
-		return c.value, c.err
-	default:
-		return none, errLate
-	}
-}
-
-func (m *memo[T]) startOrJoin(ctx context.Context, serverName, key string, ask func(context.Context) (T, error)) *call[T] {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.calls == nil {
-		m.calls, m.servers = map[string]*call[T]{}, map[string]*server{}
-	}
-	if m.servers[serverName] == nil {
-		m.servers[serverName] = &server{slots: make(chan struct{}, maxCallsAtOnce)}
-	}
-	if c := m.calls[key]; c != nil {
-		return c
-	}
-	c, s := &call[T]{done: make(chan struct{}), err: errLate}, m.servers[serverName]
-	m.calls[key] = c
-	go func() {
-		defer close(c.done)
+// get waits until ctx ends. A call that has started goes on.
+func (m *memo[T]) get(ctx context.Context, serverName, key string, ask func(context.Context) (T, error)) (T, error) {
+	s := m.serverNamed(serverName)
+	call := m.calls.StartOrJoin(key, nil, func() probe.Answer[T] {
 		select {
 		case s.slots <- struct{}{}:
-			began := time.Now()
-			c.run(context.WithoutCancel(ctx), s, ask)
-			<-s.slots
-			time.AfterFunc(c.lifetime(time.Since(began)), func() { m.forget(key) })
+			defer func() { <-s.slots }()
 		case <-ctx.Done():
-			m.forget(key)
+			return probe.Answer[T]{Err: errLate}
 		}
-	}()
-	return c
+		if s.isAway.Load() {
+			return probe.Answer[T]{Err: errLate, Lifetime: minAnswerLifetime}
+		}
+		answer := probe.AskDetached(ctx, callTimeout, ask)
+		if answer.HasTimedOut {
+			s.isAway.Store(true)
+			time.AfterFunc(maxErrorLifetime, func() { s.isAway.Store(false) })
+		}
+		answer.Lifetime = chooseLifetime(answer.Took, answer.Err)
+		return answer
+	})
+	return call.Wait(ctx, errLate)
 }
 
-func (m *memo[T]) forget(key string) {
+func (m *memo[T]) serverNamed(name string) *server {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.calls, key)
+	if m.servers == nil {
+		m.servers = map[string]*server{}
+	}
+	if m.servers[name] == nil {
+		m.servers[name] = &server{slots: make(chan struct{}, maxCallsAtOnce)}
+	}
+	return m.servers[name]
 }
 
-func (c *call[T]) run(ctx context.Context, s *server, ask func(context.Context) (T, error)) {
-	if s.isAway.Load() {
-		return
-	}
-	defer panics.Into(&c.err) // a forecast is never worth stopping the watches for
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	c.value, c.err = ask(ctx)
-	if ctx.Err() != nil {
-		s.isAway.Store(true)
-		time.AfterFunc(maxErrorLifetime, func() { s.isAway.Store(false) })
-	}
-}
-
-func (c *call[T]) lifetime(took time.Duration) time.Duration {
+func chooseLifetime(took time.Duration, err error) time.Duration {
 	longest := maxAnswerLifetime
-	if c.err != nil {
+	if err != nil {
 		longest = maxErrorLifetime
 	}
 	return min(max(minAnswerLifetime, lifetimePerCallTime*took), longest)

@@ -23,7 +23,12 @@ import (
 const MaxWait = 800 * time.Millisecond
 
 // Prober is for one configuration. Its zero value is ready to use. It is safe for concurrent use, and must not be copied.
-type Prober struct{ calls sharedCalls }
+type Prober struct {
+	limits        limits
+	confirmations probe.SharedCalls[string]
+	metrics       probe.SharedCalls[ready.Metrics]
+	failedShares  probe.SharedCalls[*float64]
+}
 
 // Request says what to ask about, and whom.
 type Request struct {
@@ -43,62 +48,63 @@ func (p *Prober) Probe(ctx context.Context, r Request) ready.Probes {
 	r.Plan = r.Plan.WithoutGuesses()
 	ctx, cancel := context.WithTimeout(ctx, MaxWait)
 	defer cancel()
-	start := func(ask func(context.Context) (any, error), key ...any) *sharedCall {
-		return p.calls.startOrJoin(ctx, fmt.Sprintf("%#v", key), r.IsTrusted, answerLifetime, ask)
+	admit := func() error { return p.limits.admit(r.IsTrusted) }
+	start := func(key string, ask func(context.Context) (string, error)) *probe.Call[string] {
+		return p.confirmations.StartOrJoin(key, admit, keepFor(ctx, answerLifetime, ask))
 	}
-	var executor, target *sharedCall
+	var executor, target *probe.Call[string]
 	subject := r.Preview.RollbackSubject
 	if rollback, isPlanned := r.Plan.RollbackForStrategy(r.Deployment.Strategy); isPlanned {
-		executor = start(r.withExecutor(rollback, dryRunExecutor), "executor", subject)
+		executor = start(fmt.Sprintf("executor %#v", subject), r.withExecutor(rollback, dryRunExecutor))
 		if subject.TargetVersion != "" {
-			target = start(r.withExecutor(rollback, findTarget), "target", subject)
+			target = start(fmt.Sprintf("target %#v", subject), r.withExecutor(rollback, findTarget))
 		}
 	}
 	live := rules.Deployment{Service: subject.Service, Environment: subject.Environment, Version: r.Preview.LiveLabel}
-	metrics := start(func(ctx context.Context) (any, error) { return r.readMetrics(ctx, live), nil }, "metrics", live.Service, live.Environment, live.Version)
-	var budget *sharedCall
+	readMetrics := func(ctx context.Context) (ready.Metrics, error) { return r.readMetrics(ctx, live), nil }
+	metrics := p.metrics.StartOrJoin(fmt.Sprintf("%q %q %q", live.Service, live.Environment, live.Version), admit, keepFor(ctx, answerLifetime, readMetrics))
+	var budget *probe.Call[*float64]
 	if q, isCounted := servicehealth.NewFailedShareQuery(r.Plan, live.Environment); isCounted && r.Plan.Objective != 0 {
-		budget = p.calls.startOrJoin(ctx, fmt.Sprint(q), r.IsTrusted, failedShareLifetime, func(ctx context.Context) (any, error) { return r.readFailedShare(ctx, q) })
+		readShare := func(ctx context.Context) (*float64, error) { return r.readFailedShare(ctx, q) }
+		budget = p.failedShares.StartOrJoin(fmt.Sprint(q), admit, keepFor(ctx, failedShareLifetime, readShare))
 	}
-	channels := map[string]*sharedCall{}
+	channels := map[string]*probe.Call[string]{}
 	for _, name := range ready.ListChannels(r.Plan) {
-		channels[name] = start(func(ctx context.Context) (any, error) { return r.dryRunChannel(ctx, name) }, "channel", name)
+		channels[name] = start("channel "+name, func(ctx context.Context) (string, error) { return r.dryRunChannel(ctx, name) })
 	}
 
 	found := ready.Probes{Executor: waitForProbe(ctx, executor), RollbackTarget: waitForProbe(ctx, target), ChannelsByName: map[string]ready.ProbeResult{}}
 	for name, call := range channels {
 		found.ChannelsByName[name] = waitForProbe(ctx, call)
 	}
-	value, err := metrics.wait(ctx)
-	found.Metrics, _ = value.(ready.Metrics)
+	read, err := metrics.Wait(ctx, errLate)
+	found.Metrics = read
 	found.Metrics.Err = err
 	if budget != nil {
-		value, found.FailedShareErr = budget.wait(ctx)
-		found.FailedShare, _ = value.(*float64)
+		found.FailedShare, found.FailedShareErr = budget.Wait(ctx, errLate)
 	}
 	return found
 }
 
-func waitForProbe(ctx context.Context, call *sharedCall) ready.ProbeResult {
+func waitForProbe(ctx context.Context, call *probe.Call[string]) ready.ProbeResult {
 	if call == nil {
 		return ready.ProbeResult{}
 	}
-	value, err := call.wait(ctx)
-	confirmed, _ := value.(string)
+	confirmed, err := call.Wait(ctx, errLate)
 	return ready.ProbeResult{Confirmed: confirmed, Err: err}
 }
 
 var errRemoved = actions.MarkErrorPermanent(errors.New("it isn't in the config file anymore"))
 
-func (r Request) withExecutor(rollback rules.RollbackSpec, ask func(context.Context, actions.Executor) (string, error)) func(context.Context) (any, error) {
-	return func(ctx context.Context) (any, error) {
+func (r Request) withExecutor(rollback rules.RollbackSpec, ask func(context.Context, actions.Executor) (string, error)) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
 		factory := r.ExecutorFactories[rollback.ExecutorName]
 		if factory == nil {
-			return nil, errRemoved
+			return "", errRemoved
 		}
 		executor, err := factory.NewExecutor(rollback.ExecutorOptions, r.Preview.RollbackSubject)
 		if err != nil {
-			return nil, errors.New(err.Error()) // without its class, because it may only lack what the event will bring
+			return "", errors.New(err.Error()) // without its class, because it may only lack what the event will bring
 		}
 		return ask(ctx, executor)
 	}
