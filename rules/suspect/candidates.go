@@ -3,6 +3,7 @@ package suspect
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -67,15 +68,15 @@ func (f BreachFacts) assessOtherDeploymentAsCause(o OtherDeployment) (s outsideS
 func (f BreachFacts) describeTimeOfOtherDeployment(at time.Time) string {
 	if f.isOnsetMeasured() {
 		if before := f.OnsetAt.Sub(at); before >= onsetTolerance {
-			return formatDuration(before) + " before it began."
+			return phrase.Minutes(before) + " before it began."
 		}
 		return "when it began."
 	}
 	switch before := f.DeployedAt.Sub(at); {
 	case before >= onsetTolerance:
-		return formatDuration(before) + " before this deployment."
+		return phrase.Minutes(before) + " before this deployment."
 	case before <= -onsetTolerance:
-		return formatDuration(-before) + " after this deployment."
+		return phrase.Minutes(-before) + " after this deployment."
 	}
 	return "at the same time."
 }

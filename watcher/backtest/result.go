@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/plot"
@@ -140,7 +141,7 @@ func (r *Result) recordEntry(e watcher.Entry) {
 		past := e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1]
 		r.wasHealthy = past.Outcome == watcher.OutcomePassed || past.Outcome == watcher.OutcomeSuperseded && !past.IsUnproven && e.Ledger.History().IsHealthy(past.Version)
 		if r.closeReason = past.Reason; past.Outcome == watcher.OutcomeSuperseded {
-			r.closeReason = fmt.Sprintf("It was replaced after %s.", formatDuration(e.At.Sub(r.DeployedAt)))
+			r.closeReason = fmt.Sprintf("It was replaced after %s.", phrase.Duration(e.At.Sub(r.DeployedAt)))
 		}
 		r.endWatch(past)
 	default:

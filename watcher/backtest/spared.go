@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher/backtest/internal/minutes"
@@ -87,9 +88,9 @@ func (s Spared) Title() string {
 	case sooner < time.Minute:
 		return "Nothing spared"
 	case failed == 0 && s.NeedsPerson:
-		return "Gone up to " + formatDuration(sooner.Round(time.Minute)) + " sooner"
+		return "Gone up to " + phrase.Duration(sooner.Round(time.Minute)) + " sooner"
 	case failed == 0:
-		return "Gone " + formatDuration(sooner.Round(time.Minute)) + " sooner"
+		return "Gone " + phrase.Duration(sooner.Round(time.Minute)) + " sooner"
 	}
 	bound, round := "About ", math.Round
 	if s.NeedsPerson {

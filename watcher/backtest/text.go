@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -17,7 +18,7 @@ const timeLayout = "2006-01-02 15:04"
 // describeTally writes "Of 212 deployments in 90 days, Bakewatch would have stopped 6 of the 7 that you rolled back,
 // 11m sooner, and blamed none of the others."
 func (r Report) describeTally() string {
-	period := formatDuration(r.Period.To.Sub(r.Period.From))
+	period := phrase.Duration(r.Period.To.Sub(r.Period.From))
 	if days := r.Period.To.Sub(r.Period.From).Hours() / 24; days >= 2 {
 		period = fmt.Sprintf("%.0f days", days)
 	}
@@ -65,7 +66,7 @@ func (r Report) describeBadDeployments(count int) string {
 	}
 	text := fmt.Sprintf("%s %d of the %d %s", verb, r.Caught, count, which)
 	if lead := median(leads); lead >= time.Minute {
-		text += fmt.Sprintf(", %s sooner", formatDuration(lead.Round(time.Minute)))
+		text += fmt.Sprintf(", %s sooner", phrase.Duration(lead.Round(time.Minute)))
 	}
 	return text
 }
@@ -97,7 +98,7 @@ func (r Result) DescribeResponse() string {
 	var steps []string
 	add := func(what string, at time.Time) {
 		if !at.IsZero() {
-			steps = append(steps, what+" after "+formatDuration(at.Sub(r.DeployedAt)))
+			steps = append(steps, what+" after "+phrase.Duration(at.Sub(r.DeployedAt)))
 		}
 	}
 	if first := cmp.Or(r.AskedAt, r.RollbackDecidedAt); first.IsZero() || r.NotifiedAt.Before(first) {
@@ -115,7 +116,7 @@ func (r Result) Explain() (lines []string) {
 		if ruling.Rule == "" {
 			what = "no rule is breached any more."
 		}
-		lines = append(lines, fmt.Sprintf("After %s: %s", formatDuration(ruling.At.Sub(r.DeployedAt)), what))
+		lines = append(lines, fmt.Sprintf("After %s: %s", phrase.Duration(ruling.At.Sub(r.DeployedAt)), what))
 	}
 	if r.closeReason != "" && r.NotifiedAt.IsZero() && len(r.Doubts) == 0 {
 		lines = append(lines, r.closeReason)
@@ -142,9 +143,9 @@ func (r Result) Explain() (lines []string) {
 func (r Result) DescribeRealEnd() string {
 	switch {
 	case r.fix != nil:
-		return fmt.Sprintf("The trouble ended when you deployed %s, after %s.", r.fix.version, formatDuration(r.fix.at.Sub(r.DeployedAt)))
+		return fmt.Sprintf("The trouble ended when you deployed %s, after %s.", r.fix.version, phrase.Duration(r.fix.at.Sub(r.DeployedAt)))
 	case !r.RolledBackAt.IsZero():
-		return fmt.Sprintf("You rolled it back after %s.", formatDuration(r.RolledBackAt.Sub(r.DeployedAt)))
+		return fmt.Sprintf("You rolled it back after %s.", phrase.Duration(r.RolledBackAt.Sub(r.DeployedAt)))
 	}
 	return ""
 }
@@ -161,7 +162,7 @@ func (g Grade) Heading() string {
 func (t RuleTally) Describe() string {
 	text := fmt.Sprintf("found %d, missed %d, false %d", t.Found, t.Missed, t.FalseAlarms)
 	if t.Found > 0 {
-		text += ", time to detect " + formatDuration(time.Duration(t.MedianDetectionTime))
+		text += ", time to detect " + phrase.Duration(time.Duration(t.MedianDetectionTime))
 	}
 	return text + ". " + t.Proposal
 }
@@ -218,11 +219,4 @@ func describePeriod(r rules.TimeRange) string {
 		return "at " + from
 	}
 	return "from " + from + " to " + strings.TrimPrefix(to, from[:len(time.DateOnly)+1])
-}
-
-func formatDuration(d time.Duration) string {
-	if d >= 10*time.Minute {
-		d = d.Round(time.Minute)
-	}
-	return rules.Duration(d.Round(time.Second)).String()
 }

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
+	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
 // formatClock returns "02:15", or "3 Oct 02:15" if that is more than a day away.
@@ -19,17 +19,15 @@ func formatClock(t, now time.Time) string {
 	return t.In(now.Location()).Format("15:04")
 }
 
-// formatDuration returns "40 s", "12 min", "5 h" or "3 days".
+// formatDuration returns whole units: "40 s", "12 min", "5 h" or "3 days".
 func formatDuration(d time.Duration) string {
 	switch {
-	case d < 100*time.Second && d != time.Minute:
-		return fmt.Sprintf("%.0f s", max(d, 0).Seconds())
-	case d < 2*time.Hour:
-		return fmt.Sprintf("%.0f min", d.Minutes())
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%.0f h", d.Hours())
+	case d >= 48*time.Hour:
+		d = d.Round(24 * time.Hour)
+	case d >= 2*time.Hour:
+		d = d.Round(time.Hour)
 	}
-	return fmt.Sprintf("%.0f days", d.Hours()/24)
+	return report.FormatDuration(max(d, 0))
 }
 
 func formatCount(n int) string { return quantity.FormatNumber(float64(n)) }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -79,9 +79,9 @@ func (c *Case) describeHarm() string {
 	case c.Start.Served == course.AllServed:
 		return "None yet: the old instances serve all users."
 	case c.Counter.IsSet() && c.Load.Now.Failed > 0:
-		return fmt.Sprintf("%s of %s %s %s in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), c.Counter.Metric, c.Counter.Verb(), formatDuration(c.Load.Now.Span))
+		return fmt.Sprintf("%s of %s %s %s in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), c.Counter.Metric, c.Counter.Verb(), phrase.Minutes(c.Load.Now.Span))
 	case c.Measure == picture.Errors && c.Load.Now.Failed > 0:
-		return fmt.Sprintf("%s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), formatDuration(c.Load.Now.Span))
+		return fmt.Sprintf("%s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), phrase.Minutes(c.Load.Now.Span))
 	case c.MeanDelay != nil && *c.MeanDelay >= FeltDelay:
 		return fmt.Sprintf("Users wait about %s longer on average.", formatMean(picture.MeanDuration, c.MeanDelay.Seconds()))
 	case c.Delay != nil:
@@ -126,12 +126,12 @@ func (c *Case) listSignsOfBlame() (signs []string) {
 	case after < c.Release.Minute:
 		signs = append(signs, "It began with the deployment.")
 	case c.Course.Clean == 0:
-		signs = append(signs, fmt.Sprintf("It began at most %s after the deployment.", formatDuration(after)))
+		signs = append(signs, fmt.Sprintf("It began at most %s after the deployment.", phrase.Minutes(after)))
 	default:
-		signs = append(signs, fmt.Sprintf("It began %s after the deployment.", formatDuration(after)))
+		signs = append(signs, fmt.Sprintf("It began %s after the deployment.", phrase.Minutes(after)))
 	}
 	if age, is := c.findSameAge(); is {
-		signs = append(signs, fmt.Sprintf("It meets each instance %s after its start.", formatDuration(age)))
+		signs = append(signs, fmt.Sprintf("It meets each instance %s after its start.", phrase.Minutes(age)))
 	} else if !c.CameWithVersion() && c.brokeOneAfterAnother() {
 		signs = append(signs, "The instances broke one after another.")
 	}
@@ -181,14 +181,6 @@ func formatMean(m picture.Measure, mean float64) string {
 }
 
 func formatCount(n float64) string { return quantity.FormatNumber(math.Round(n)) }
-
-// formatDuration rounds to minutes, from two on.
-func formatDuration(d time.Duration) string {
-	if d >= 2*time.Minute {
-		return rules.Duration(d.Round(time.Minute)).String()
-	}
-	return rules.Duration(max(time.Second, d.Round(time.Second))).String()
-}
 
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 const (
@@ -68,7 +69,7 @@ func occasionalRestart(c *Case) *Limit {
 	case r.LoseNothing && r.Most < frequentRestarts:
 		return limit(Remark, "That is no crash loop, and nothing shows that users lost a request.")
 	}
-	return limit(Ask, "That is no crash loop: they ran for %s. Someone may have restarted them.", formatDuration(r.Uptime))
+	return limit(Ask, "That is no crash loop: they ran for %s. Someone may have restarted them.", phrase.Minutes(r.Uptime))
 }
 
 // onlyScrapes finds instances that are down only for Prometheus.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -83,7 +84,7 @@ func dependencySuffers(c *Case) *Limit {
 	n := slices.MinFunc(fitting, func(a, b Neighbor) int { return a.Since.Compare(b.Since) })
 	l := limit(Ask, "%s is degraded itself%s.", n.Name, n.describe())
 	if !n.EndedAt.IsZero() {
-		l = limit(Ask, "%s was degraded itself, for %s.", n.Name, formatDuration(n.EndedAt.Sub(n.Since)))
+		l = limit(Ask, "%s was degraded itself, for %s.", n.Name, phrase.Minutes(n.EndedAt.Sub(n.Since)))
 	}
 	l.Cause = rules.BreachAttribution{Cause: rules.CauseDependency, SuspectName: n.Name}
 	return l
@@ -145,7 +146,7 @@ func deployedAtOnset(c *Case) *Limit {
 	d := slices.MaxFunc(fitting, func(a, b Deployment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Name, b.Name)) })
 	when := "when it began"
 	if lead := c.Since.Sub(d.At); lead >= c.Release.Minute {
-		when = formatDuration(lead) + " before it began"
+		when = phrase.Minutes(lead) + " before it began"
 	}
 	l := limit(Ask, "%s went live %s.", d.Name, when)
 	if later := d.At.Sub(c.Release.DeployedAt); later >= c.minutes(clearedMinutes) || d.IsBreached && later >= c.minutes(clearedByBreachMinutes) {

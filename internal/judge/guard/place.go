@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -25,7 +26,7 @@ func beganBefore(c *Case) *Limit {
 	case c.Before.IsBadByRule && !c.Incident.IsOpen(): // after bad releases, the rule has seen those, and not the rollback's target
 		return limit(Notify, BeganBeforeReason)
 	case c.mayBeOutageAgain():
-		return limit(Ask, "An outage ended %s before the deployment, and may have come back.", formatDuration(c.Release.DeployedAt.Sub(c.Before.Outage.EndedAt)))
+		return limit(Ask, "An outage ended %s before the deployment, and may have come back.", phrase.Minutes(c.Release.DeployedAt.Sub(c.Before.Outage.EndedAt)))
 	case c.Before.IsUnreadable:
 		return limit(Ask, "It is unknown whether it began before the deployment.")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // stillStarting waits for a version that isn't up yet, for as long as earlier starts took or its rollout may take.
@@ -24,17 +25,17 @@ func stillStarting(c *Case) *Limit {
 	case !s.IsPending:
 		return nil
 	case s.UsualGap > 0 && c.At.Before(usualEnd):
-		return limit(Watch, "Earlier starts had such a gap too, for %s.", formatDuration(s.UsualGap)).until(usualEnd)
+		return limit(Watch, "Earlier starts had such a gap too, for %s.", phrase.Minutes(s.UsualGap)).until(usualEnd)
 	case r.Rollout.HasFailed:
 		return nil
 	case s.Served == course.AllServed:
-		return limit(Watch, "It isn't up yet, and the old instances serve all users. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
+		return limit(Watch, "It isn't up yet, and the old instances serve all users. It has %s to start.", phrase.Minutes(wait)).until(since.Add(wait))
 	case r.Rollout.HasEndedBy(c.At.Add(-r.Minute)): // a tool knows that instances are up before their next scrape
 		return nil
 	case s.Served == course.NoneServed:
 		wait = min(wait, graveWaitMinutes*r.Minute)
 	}
-	return limit(Ask, "It isn't up yet, and its rollout is still open. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
+	return limit(Ask, "It isn't up yet, and its rollout is still open. It has %s to start.", phrase.Minutes(wait)).until(since.Add(wait))
 }
 
 // repeatedStart expects the next stage of a rollout to start as cold as its canary did.
@@ -44,7 +45,7 @@ func repeatedStart(c *Case) *Limit {
 	if first == 0 || r.Rollout.HasEndedBy(c.Since.Add(-r.Minute)) || !slices.ContainsFunc(c.Instances, startedAtOnset) {
 		return nil
 	}
-	return limit(Ask, "More instances have started. The first ones had this too, for %s.", formatDuration(first)).until(c.Since.Add(min(r.Wait, 2*first)))
+	return limit(Ask, "More instances have started. The first ones had this too, for %s.", phrase.Minutes(first)).until(c.Since.Add(min(r.Wait, 2*first)))
 }
 
 func fellClearly(m picture.Measure, from, to picture.Level) bool {
@@ -76,7 +77,7 @@ func beganLate(c *Case) *Limit {
 	if c.isMajorOutage() {
 		wait = WaitInMajorOutage(c.Release)
 	}
-	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", formatDuration(c.cleanSinceDeployment())).until(since.Add(wait))
+	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", phrase.Minutes(c.cleanSinceDeployment())).until(since.Add(wait))
 }
 
 // cleanSinceDeployment rounds the healthy time to the onset, which the same message names, if both are about the same.
@@ -167,5 +168,5 @@ func ended(c *Case) *Limit {
 	if pause >= cleanMinutes*c.Release.Minute {
 		reach = Watch
 	}
-	return limit(reach, "It has ended by itself, after %s.", formatDuration(c.Course.EndedAt.Sub(c.Since)))
+	return limit(reach, "It has ended by itself, after %s.", phrase.Minutes(c.Course.EndedAt.Sub(c.Since)))
 }

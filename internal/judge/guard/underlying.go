@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // timeToEvict is how long the instances of a lost host stay listed. Kubernetes takes almost 6m.
@@ -60,7 +61,7 @@ func mayBeEvicted(c *Case) *Limit {
 	if !c.Course.MayBeEvicted || hostsGone(c) != nil {
 		return nil
 	}
-	return limit(Ask, "Other instances are fine, so hosts may be lost. That is ruled out after %s.", formatDuration(timeToEvict)).until(c.Since.Add(timeToEvict))
+	return limit(Ask, "Other instances are fine, so hosts may be lost. That is ruled out after %s.", phrase.Minutes(timeToEvict)).until(c.Since.Add(timeToEvict))
 }
 
 // mayBeDraining waits for the end of the rollout.

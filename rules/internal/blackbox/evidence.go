@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/lessons"
 )
@@ -215,5 +216,5 @@ func (e *evidence) findRemark() string {
 }
 
 func formatDuration(d time.Duration) string {
-	return rules.Duration(max(time.Second, d.Round(time.Second))).String()
+	return phrase.Seconds(max(time.Second, d))
 }

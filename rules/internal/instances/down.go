@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // manyInstances fail at once less often than ordinary life takes one.
@@ -66,5 +67,5 @@ func (e *targetEvidence) describeDown(down group) string {
 	if down.all((*instance).isStarting) && age-shortest < e.patience {
 		state = "not started after"
 	}
-	return fmt.Sprintf("%d of %s %s %s.", len(down), countInstances(len(e.version)), state, formatDuration(shortest)) + down.nameFirst()
+	return fmt.Sprintf("%d of %s %s %s.", len(down), countInstances(len(e.version)), state, phrase.Seconds(shortest)) + down.nameFirst()
 }

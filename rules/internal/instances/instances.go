@@ -116,5 +116,3 @@ func newConfig(settings rules.RuleSettings) config {
 
 // hasWrittenTime reports whether the plan says for how long instances may be down.
 func (c *config) hasWrittenTime() bool { return c.settings.MinBreachDuration > 0 }
-
-func formatDuration(d time.Duration) string { return rules.Duration(d.Round(time.Second)).String() }

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -114,7 +115,7 @@ func (e *proxyEvidence) evaluate() guard.Finding {
 	if e.isInCrashLoop() {
 		outages := e.backends.outages
 		result.Verdict, result.Sign = rules.VerdictBreached, rules.SignCrashLoop
-		result.Reason = fmt.Sprintf("It is in a crash loop: the proxy lost all of its backends %d times in %s.", len(outages), formatDuration(e.at.Sub(outages[0])))
+		result.Reason = fmt.Sprintf("It is in a crash loop: the proxy lost all of its backends %d times in %s.", len(outages), phrase.Seconds(e.at.Sub(outages[0])))
 		result.AddSubject(rules.Figure{Title: "Losses of all backends", Value: float64(len(outages))})
 		return result
 	}
@@ -132,7 +133,7 @@ func (e *proxyEvidence) judgeAnswers(result *guard.Finding) {
 	}
 	result.Verdict = rules.VerdictBreached
 	result.Reason = fmt.Sprintf("The proxy reaches no backend for %s of requests (%s of %s). This has lasted %s.",
-		quantity.Format(unavailable/answers, quantity.UnitRatio), quantity.FormatNumber(unavailable), quantity.FormatNumber(answers), formatDuration(e.failing))
+		quantity.Format(unavailable/answers, quantity.UnitRatio), quantity.FormatNumber(unavailable), quantity.FormatNumber(answers), phrase.Seconds(e.failing))
 	result.AddSubject(rules.Figure{Title: "Requests that reach no backend", Value: unavailable / answers, Unit: string(quantity.UnitRatio)})
 	endedBeforeBreach := !goesOn && !e.wasBreached
 	if endedBeforeBreach || e.mayBeStart(e.config, e.failing) {
@@ -155,11 +156,11 @@ func (e *proxyEvidence) judgeBackends(result *guard.Finding) {
 	outlastsStart := func(down time.Duration) bool { return down > 0 && !e.mayBeStart(e.config, down) }
 	switch {
 	case outlastsStart(b.allDown): // or it has scaled to zero: only the expected work tells
-		result.Verdict, result.Sign, result.Reason = rules.VerdictLowTraffic, "", fmt.Sprintf("The proxy has had no healthy backend for %s.", formatDuration(b.allDown))
+		result.Verdict, result.Sign, result.Reason = rules.VerdictLowTraffic, "", fmt.Sprintf("The proxy has had no healthy backend for %s.", phrase.Seconds(b.allDown))
 		result.Harm = result.Reason
 	case outlastsStart(b.someDown):
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
-		result.Reason = fmt.Sprintf("%d backends have failed the proxy's health checks for %s.", b.unhealthy, formatDuration(b.someDown))
+		result.Reason = fmt.Sprintf("%d backends have failed the proxy's health checks for %s.", b.unhealthy, phrase.Seconds(b.someDown))
 		result.Note(guard.UnknownVersion, "The proxy doesn't tell which version they have.")
 	case b.allDown > 0 && result.Verdict == rules.VerdictHealthy:
 		result.Verdict, result.Reason = rules.VerdictLowTraffic, "The proxy has no healthy backend."

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -111,7 +112,7 @@ func (e *targetEvidence) claimReplacements(result *guard.Finding, r *replacement
 	e.replaced = r
 	result.Verdict, result.Sign = rules.VerdictBreached, rules.SignCrashLoop
 	result.Reason = fmt.Sprintf("Instances keep dying and come back under new addresses: %d in %s, after about %s each.%s",
-		len(r.dead), formatDuration(e.at.Sub(r.dead[0].from)), formatDuration(r.Uptime), group{r.dead[len(r.dead)-1].instance}.nameFirst())
+		len(r.dead), phrase.Seconds(e.at.Sub(r.dead[0].from)), phrase.Seconds(r.Uptime), group{r.dead[len(r.dead)-1].instance}.nameFirst())
 	result.AddSubject(rules.Figure{Title: "Instances that died", Value: float64(len(r.dead))})
 	switch {
 	case e.settings.DistributionMode == rules.ModeNotify:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -117,7 +118,7 @@ func recentUptime(deaths []death) time.Duration {
 
 func (e *targetEvidence) judgeRestarts(result *guard.Finding, r restarts) {
 	span := e.at.Sub(r.first) + e.interval
-	counted := fmt.Sprintf("%s of %s in %s.", quantity.FormatCountWithNoun(float64(r.count), "restarts"), countInstances(len(r.of)), formatDuration(span))
+	counted := fmt.Sprintf("%s of %s in %s.", quantity.FormatCountWithNoun(float64(r.count), "restarts"), countInstances(len(r.of)), phrase.Seconds(span))
 	diedAtStart := func(i *instance) bool {
 		return len(i.restarts) > 0 && i.lastRestart().Sub(i.since) <= e.timeToStart(e.config)
 	}

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/printable"
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // terminalStyle is an escape sequence that sets a color. Each color only repeats what a word says.
@@ -146,7 +146,7 @@ func formatTime(t, now time.Time) string {
 // formatDeadline returns "10:30 (in 4m)".
 func formatDeadline(t, now time.Time) string {
 	if d := t.Sub(now).Round(time.Second); d > 0 {
-		return fmt.Sprintf("%s (in %s)", formatTime(t, now), formatDuration(d))
+		return fmt.Sprintf("%s (in %s)", formatTime(t, now), phrase.Duration(d))
 	}
 	return formatTime(t, now) + " (overdue)"
 }
@@ -154,21 +154,9 @@ func formatDeadline(t, now time.Time) string {
 // formatTimeWithAge returns "10:30 (4m ago)".
 func formatTimeWithAge(t, now time.Time) string {
 	if d := now.Sub(t).Round(time.Second); d > 0 {
-		return fmt.Sprintf("%s (%s ago)", formatTime(t, now), formatDuration(d))
+		return fmt.Sprintf("%s (%s ago)", formatTime(t, now), phrase.Duration(d))
 	}
 	return formatTime(t, now) + " (just now)"
-}
-
-// formatDuration rounds to at most two units: "12s", "26m", "1h5m".
-func formatDuration(d time.Duration) string {
-	precision := time.Second
-	switch {
-	case d >= 48*time.Hour:
-		precision = time.Hour
-	case d >= 10*time.Minute:
-		precision = time.Minute
-	}
-	return rules.Duration(d.Round(precision)).String()
 }
 
 // joinNonEmpty joins the parts that aren't empty.

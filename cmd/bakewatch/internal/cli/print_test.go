@@ -40,14 +40,6 @@ func TestPrinter(t *testing.T) {
 }
 
 func TestFormatTimes(t *testing.T) {
-	for want, d := range map[string]time.Duration{
-		"0s": 0, "12s": 12 * time.Second, "4m": 4 * time.Minute, "4m30s": 4*time.Minute + 30*time.Second,
-		"26m": 26*time.Minute + 20*time.Second, "1h": time.Hour, "1h5m": time.Hour + 5*time.Minute, "3d4h": 76 * time.Hour,
-	} {
-		if got := formatDuration(d); got != want {
-			t.Errorf("%v: got %q, want %q", d, got, want)
-		}
-	}
 	for want, at := range map[string]time.Time{"(overdue)": testNow, "(in 5s)": testNow.Add(5 * time.Second)} {
 		if got := formatDeadline(at, testNow); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want %s", got, want)

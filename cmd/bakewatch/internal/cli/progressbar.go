@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
@@ -44,7 +45,7 @@ func (b *progressBar) update(done, total int) {
 	const width = 20
 	b.drawnAt = now
 	filled, left := width*done/total, now.Sub(b.startedAt)/time.Duration(done)*time.Duration(total-done)
-	fmt.Fprintf(b.writer, layout, fmt.Sprintf("%s [%-*s] %d of %d, %s left", b.title, width, strings.Repeat("=", filled), done, total, formatDuration(left)))
+	fmt.Fprintf(b.writer, layout, fmt.Sprintf("%s [%-*s] %d of %d, %s left", b.title, width, strings.Repeat("=", filled), done, total, phrase.Duration(left)))
 }
 
 func (b *progressBar) finish() {

@@ -15,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -91,7 +92,7 @@ func (p *Program) askReady(ctx context.Context, o readyOptions, d rules.Deployme
 	case o.failsOpen && answer.FailClosedPolicyName != "":
 		waitEndsAt = time.Time{} // no later answer can be yes
 	case !answer.IsReady && o.maxWait > 0:
-		fmt.Fprintf(p.stderr, "Waiting up to %s for:\n", formatDuration(o.maxWait))
+		fmt.Fprintf(p.stderr, "Waiting up to %s for:\n", phrase.Duration(o.maxWait))
 		for _, c := range answer.Conditions {
 			if c.Blocks {
 				fmt.Fprintf(p.stderr, "  %s: %s\n", c.Condition, toPrintableLine(c.Text))

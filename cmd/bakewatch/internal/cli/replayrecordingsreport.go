@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/replay"
@@ -41,7 +42,7 @@ func newReplayedDeploymentTableRow(r replay.DeploymentResult) tableRow {
 	}
 	after := "-"
 	if r.IsDetected() {
-		after = formatDuration(r.DetectedAfter())
+		after = phrase.Duration(r.DetectedAfter())
 	}
 	return tableRow{style: color, cells: []string{r.RecordingName, r.Deployment.Name, was, formatReplayedDeploymentOutcome(r), after, explainReplayedDeploymentOutcome(r)}}
 }
@@ -89,7 +90,7 @@ func formatReplayTally(t replay.DetectionTally) string {
 	}
 	text := "Bakewatch would have stopped " + count(t.DetectedBadDeploymentCount, t.BadRolledBackWithoutAskingCount, t.BadDeploymentCount, "bad deployments")
 	if t.DetectedBadDeploymentCount > 0 {
-		text += ", half of them within " + formatDuration(t.MedianDetectionTime) + ","
+		text += ", half of them within " + phrase.Duration(t.MedianDetectionTime) + ","
 	}
 	return text + " and " + count(t.FalseAlarmCount, t.HealthyRolledBackWithoutAskingCount, t.HealthyDeploymentCount, "good ones") + "."
 }

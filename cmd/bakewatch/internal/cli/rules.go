@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/record"
@@ -104,7 +105,7 @@ func formatMedianDetectionTime(r record.RuleTrackRecord) string {
 	if r.BreachedWatchCount == 0 {
 		return "-"
 	}
-	return formatDuration(time.Duration(r.MedianDetectionTime))
+	return phrase.Duration(time.Duration(r.MedianDetectionTime))
 }
 
 func styleForPowerProposal(step record.PowerProposalDirection) terminalStyle {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -125,7 +126,7 @@ func (p *Program) printWaitTimeoutAndReturnExitError(view watcher.WatchView, aft
 	}
 	result := p.printWaitResultAndReturnExitError(view, code)
 	if e := new(exitError); errors.As(result, &e) {
-		e.err = fmt.Errorf("no result after %s", formatDuration(after))
+		e.err = fmt.Errorf("no result after %s", phrase.Duration(after))
 	}
 	return result
 }
@@ -168,7 +169,7 @@ func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, err
 			return w.lastWatchView, err
 		case !troubled && ctx.Err() == nil:
 			troubled = true
-			fmt.Fprintf(w.stderr, "No answer yet, trying again for %s: %s\n", formatDuration(w.unknownOrUnreachableGracePeriod), replaceUnprintable(err.Error()))
+			fmt.Fprintf(w.stderr, "No answer yet, trying again for %s: %s\n", phrase.Duration(w.unknownOrUnreachableGracePeriod), replaceUnprintable(err.Error()))
 		}
 		w.printProgressIfDue(err)
 		select {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -27,7 +28,7 @@ func (w *watchWaiter) printProgressIfDue(requestError error) {
 
 // describeWatchProgress returns such as "checkout 2.4.0: 12m left. 5xx healthy (0.2%), latency inconclusive."
 func describeWatchProgress(view watcher.WatchView, now time.Time) string {
-	left := func(until time.Time) string { return formatDuration(until.Sub(now).Round(time.Second)) + " left" }
+	left := func(until time.Time) string { return phrase.Duration(until.Sub(now).Round(time.Second)) + " left" }
 	status, state := newWatchStatus(view, now), "Waiting for a clear result"
 	switch q := view.Question; {
 	case q != nil && q.CurrentLevelDeadline.After(now) && !status.DoesAutoRollbackComeFirst():
