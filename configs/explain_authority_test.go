@@ -61,7 +61,7 @@ func TestExplainAuthority(t *testing.T) {
 				"2. Otherwise: 1 of oncall must agree to a rollback. Without an answer within 10m, the new version stays live.\n" +
 				"Bakewatch only records breaches of \"new\" (mode shadow).\nBakewatch only notifies about \"disk\" (severity info).\nBakewatch asks first about \"slow\" (severity warning).\n" +
 				"People must agree while the evidence is weak.\n" +
-				"Instead of rolling back at once, Bakewatch then asks the people in the next matching line.",
+				"Instead of rolling back at once, Bakewatch then asks oncall.",
 		},
 		"policy and rollback without reversible": {
 			newPlanWithAuthorities(func(p *rules.Plan) {
@@ -79,7 +79,7 @@ func TestExplainAuthority(t *testing.T) {
 				p.Rollbacks = []rules.RollbackSpec{{ExecutorName: "x", IsDeploymentReversible: &no}, {ExecutorName: "y", IsDeploymentReversible: &no}}
 			}, auto, ask),
 			"If an enforced rule is breached, Bakewatch rolls back at once.\nBakewatch only notifies where [[rollback]] has reversible = false.\n" +
-				"People must agree while the evidence is weak.\nInstead of rolling back at once, Bakewatch then asks the people in the next matching line.",
+				"People must agree while the evidence is weak.\nInstead of rolling back at once, Bakewatch then asks oncall.",
 		},
 		"on-call schedule": {
 			newPlanWithAuthorities(func(p *rules.Plan) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -85,7 +86,7 @@ func explainPowerCeilings(p rules.Plan) (lines []string) {
 		}
 	}
 	if doesPlanNameVoterGroups(p) && slices.ContainsFunc(p.Authorities, func(a rules.AuthorityClause) bool { return a.Power == rules.PowerAuto }) {
-		lines = append(lines, "Instead of rolling back at once, Bakewatch then asks the people in the next matching line.")
+		lines = append(lines, "Instead of rolling back at once, Bakewatch then asks "+describeAskedGroups(p)+".")
 	}
 	return lines
 }
@@ -166,4 +167,27 @@ func explainVoterGroupMembers(p rules.Plan) (lines []string) {
 		lines = append(lines, text+".")
 	}
 	return lines
+}
+
+// describeAskedGroups names who decides when an automatic rollback isn't allowed.
+func describeAskedGroups(p rules.Plan) string {
+	var choices []string
+	add := func(votes map[string]int) {
+		groups := rules.JoinAnd(slices.Sorted(maps.Keys(votes)))
+		if groups != "" && !slices.Contains(choices, groups) {
+			choices = append(choices, groups)
+		}
+	}
+	for _, clause := range p.Authorities {
+		add(clause.RequiredVotesByGroup)
+	}
+	if len(choices) == 0 {
+		for _, policy := range p.PowerLimitPolicies {
+			add(policy.MinVotesPerQuestionByGroup)
+		}
+	}
+	if len(choices) == 1 {
+		return choices[0]
+	}
+	return "the first of these that applies: " + strings.Join(choices, "; ")
 }

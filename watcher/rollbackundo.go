@@ -87,7 +87,7 @@ func describeUndo(p PastWatch, firstSeenAt time.Time) string {
 		return fmt.Sprintf("Something switched the flag on again, at most %s after the rollback. Find out what did, then switch it off.", after)
 	}
 	if p.IsWorse {
-		return fmt.Sprintf("Something deployed %s again, after its rollback had made things worse. If that is meant, announce it, so that it is watched.", p.Version)
+		return fmt.Sprintf("Something deployed %s again, after its rollback had made things worse. If that is intended, announce it, so that it is watched.", p.Version)
 	}
 	return fmt.Sprintf("Something deployed %s again, at most %s after the rollback. Is auto-sync on? If so, turn it off or revert the change in Git. Then deploy %s.",
 		p.Version, after, p.AttemptedRollbackTarget)

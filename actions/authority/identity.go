@@ -103,7 +103,7 @@ func (d PeopleDirectory) IdentifyPersonByProof(proof IdentityProof) (string, err
 	case 1:
 		return found[0], nil
 	case 0:
-		return "", fmt.Errorf("%s %q %w: see [person.NAME] in the daemon's file", proof.Method, proof.Subject, ErrIdentityNotProven)
+		return "", fmt.Errorf("%s %q %w: see [person.NAME] in the config file", proof.Method, proof.Subject, ErrIdentityNotProven)
 	}
 	slices.Sort(found)
 	return "", fmt.Errorf("%s %q %w: %s have it", proof.Method, proof.Subject, ErrIdentityNotProven, rules.JoinAnd(found))

@@ -37,7 +37,7 @@ func findPolicyPowerLimits(c RulingInput) (limits []PowerLimit) {
 			limit.MaxPower, limit.Reason = rules.PowerAsk, fmt.Sprintf("The policy %q requires %s to agree.", name, rules.DescribeRequiredVotes(p.MinVotesPerQuestionByGroup))
 		}
 		if !isEmptyOrContains(p.Environments, c.Deployment.Environment) {
-			limit.Reason += " It applies because the daemon's file doesn't name this environment."
+			limit.Reason += " It applies because the config file doesn't name this environment."
 		}
 		limits = append(limits, limit)
 	}

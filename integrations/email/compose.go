@@ -111,7 +111,7 @@ func newMailContent(m actions.Message) mailContent {
 	}
 	version := m.Version
 	if m.Target != "" {
-		version += " → " + m.Target
+		version += " (rollback target " + m.Target + ")"
 	}
 	for _, part := range []string{m.Service, m.Environment, version, m.Owner, m.Watch} {
 		if part = actions.ToPrintableSingleLine(part); part != "" {

@@ -142,7 +142,7 @@ runbook: https://wiki.example/x?a=1&b=<2>
 <img> (x.example): https://x.example/%22onclick=1
 
 -- 
-checkout · production · 2.4.0 → 2.3.9 · team-checkout · 12
+checkout · production · 2.4.0 (rollback target 2.3.9) · team-checkout · 12
 `
 	if l.plainText != wantText {
 		t.Errorf("the text is\n%s\nwant\n%s", l.plainText, wantText)

@@ -170,7 +170,7 @@ func formatLinks(of []actions.Link) string {
 func formatContextLine(m actions.Message) string {
 	version := m.Version
 	if m.Target != "" {
-		version += " → " + m.Target
+		version += " (rollback target " + m.Target + ")"
 	}
 	var parts []string
 	for _, part := range []string{m.Service, m.Environment, version, m.Owner, m.Watch} {

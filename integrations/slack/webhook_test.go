@@ -122,7 +122,7 @@ func TestMessageLayout(t *testing.T) {
 			t.Errorf("block %d is\n%s\nwant\n%s", i, got.Blocks[i].Text.Text, text)
 		}
 	}
-	if last := got.Blocks[len(got.Blocks)-1]; len(got.Blocks) != 5 || last.Elements[0].toTextObject().Text != "checkout · production · 2.4.0 → 2.3.9 · 4711" {
+	if last := got.Blocks[len(got.Blocks)-1]; len(got.Blocks) != 5 || last.Elements[0].toTextObject().Text != "checkout · production · 2.4.0 (rollback target 2.3.9) · 4711" {
 		t.Errorf("the last of %d blocks is %+v", len(got.Blocks), last)
 	}
 	if !strings.HasPrefix(got.FallbackText, "🔴 Urgent: checkout 2.4.0 → 2.3.9") {

@@ -70,13 +70,13 @@ var problemsByError = []struct {
 }{
 	{errInvalidRequest, http.StatusBadRequest, CodeInvalid, "Invalid request", "See " + APIPathPrefix + "openapi.json."},
 	{ErrTooManyWrongSecrets, http.StatusTooManyRequests, codeForbidden, "Too many wrong tokens", "Check the token, and try again."},
-	{errLoginRequired, http.StatusUnauthorized, CodeNotLoggedIn, "Not logged in", "Log in at " + LoginPath + ", or send a password or token. [http] in the daemon's file says which of them work."},
+	{errLoginRequired, http.StatusUnauthorized, CodeNotLoggedIn, "Not logged in", "Log in at " + LoginPath + ", or send a password or token. [http] in the config file says which of them work."},
 	{
 		errNoLoginConfigured, http.StatusForbidden, codeForbidden, "No login configured",
-		"In the daemon's file, set up passwords ([http] web_config_file with basic_auth_users, basic in [person.NAME]) or an OpenID provider ([http.oidc], oidc in [person.NAME]). On a machine that only operators can reach, you can set believe_local instead.",
+		"In the config file, set up passwords ([http] web_config_file with basic_auth_users, basic in [person.NAME]) or an OpenID provider ([http.oidc], oidc in [person.NAME]). On a machine that only operators can reach, you can set believe_local instead.",
 	},
 	{watcher.ErrSenderNotTrusted, http.StatusForbidden, codeForbidden, "Sender not trusted", "Send the credentials with which you send this service's events."},
-	{authority.ErrIdentityNotProven, http.StatusForbidden, CodeUnknownPerson, "Unknown person", "Add this identity to [person.NAME] in the daemon's file."},
+	{authority.ErrIdentityNotProven, http.StatusForbidden, CodeUnknownPerson, "Unknown person", "Add this identity to [person.NAME] in the config file."},
 	{errCrossOrigin, http.StatusForbidden, codeForbidden, "Request from another site", "Use a page of this server."},
 	{errInvalidLink, http.StatusNotFound, CodeNotFound, "Invalid link", "Open the complete link from the newest message."},
 	{errPathNotFound, http.StatusNotFound, CodeNoRoute, "Not found", "See " + APIPathPrefix + "openapi.json."},

@@ -71,7 +71,7 @@ func (w *Watch) markLateSamples() {
 		return
 	}
 	delay := rules.Duration(w.Delay)
-	tooLate := fmt.Sprintf("Samples arrive more than %s late, so requests are missing. Raise settle in the daemon's file.", delay)
+	tooLate := fmt.Sprintf("Samples arrive more than %s late, so requests are missing. Raise settle in the config file.", delay)
 	for i, f := range w.Rules {
 		switch e := &w.Evaluations[i]; {
 		case !f.JudgesRequests() && f.Kind != rules.KindWork && f.Kind != rules.KindInstances, e.Sign == rules.SignNotJudged:

@@ -3,6 +3,9 @@ package phrase
 import (
 	"testing"
 	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 func TestDurationsAreRoundedToWhatIsKnown(t *testing.T) {
@@ -21,6 +24,49 @@ func TestDurationsAreRoundedToWhatIsKnown(t *testing.T) {
 		"3m":     Minutes(150 * time.Second),
 	} {
 		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAQueryIsCalledByItsRule(t *testing.T) {
+	breach := rules.Evaluation{RuleName: "queue", Verdict: rules.VerdictBreached, MeasuredValue: new(1576.0), Limit: new(500.0)}
+	tooLow := breach
+	tooLow.MeasuredValue = new(1.5)
+	healthy := breach
+	healthy.Verdict = rules.VerdictHealthy
+	for _, c := range []struct {
+		reason     string
+		evaluation rules.Evaluation
+		want       string
+	}{
+		{"The query returns 1,576. Limit: 500.", breach, "queue is 1,576, above its limit of 500."},
+		{"The query returns 1.5. Usual: 900. Limit: 500.", tooLow, "queue is 1.5, below its limit of 500. Usual: 900. Limit: 500."},
+		{"The query returns 3. Limit: 500.", healthy, "queue is 3. Limit: 500."},
+		{"The query returns nothing.", rules.Evaluation{RuleName: "queue"}, "The query returns nothing."},
+		{"4% of requests fail.", breach, "4% of requests fail."},
+	} {
+		if got := NameQuery(c.reason, c.evaluation); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestLatencyIsGivenAsATime(t *testing.T) {
+	e := rules.Evaluation{MeasuredValue: new(0.0025), Unit: string(quantity.UnitRatio)}
+	if got := Figure(e); got != "0.25%" {
+		t.Errorf("without a percentile: %q", got)
+	}
+	e.Figures = []rules.Figure{{Title: "p99 latency", Value: 0.094, Unit: string(quantity.UnitSeconds)}}
+	if got := Figure(e); got != "p99 94ms" {
+		t.Errorf("with one: %q", got)
+	}
+}
+
+func TestOddsAreGivenInWords(t *testing.T) {
+	for eValue, want := range map[float64]string{0.51: "No sign of a regression.", 40: "The odds against chance are 40 to 1, and a breach needs 600 to 1."} {
+		e := rules.Evaluation{Reason: "1% fail. Evidence: …", SequentialTest: &rules.SequentialTest{EValue: eValue, RequiredEValue: 600}}
+		if got := Odds(e); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -100,7 +100,7 @@ func DescribePowerLimit(limit authority.PowerLimit) string {
 }
 
 var effectTextByMaxPower = map[rules.Power]string{
-	rules.PowerNone: "Only recording it", rules.PowerNotify: "Not rolling back now", rules.PowerAsk: "Asking first", rules.PowerVeto: "Waiting for objections first",
+	rules.PowerNone: "No action is taken", rules.PowerNotify: "Not rolling back now", rules.PowerAsk: "Asking first", rules.PowerVeto: "Waiting for objections first",
 }
 
 // actionTextByPower continues "Bakewatch would".

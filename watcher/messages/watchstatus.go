@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/percentile"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -41,7 +42,7 @@ func (s WatchStatus) Finding() string {
 		latest = nil
 	}
 	if reason := findLatestReason(s.RulingOrEmpty(), latest); reason != "" {
-		return reason
+		return phrase.NameQuery(reason, findShownEvaluation(s.RulingOrEmpty(), latest))
 	}
 	if i := slices.IndexFunc(s.Evaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() }); i >= 0 {
 		return s.Evaluations[i].GraveHarm.Text
@@ -210,7 +211,7 @@ func (s WatchStatus) DoesAutoRollbackComeFirst() bool {
 	return s.IsAutoRollbackExpected() && (staysLive || q.CurrentLevelDeadline.IsZero() || !expected.After(q.CurrentLevelDeadline))
 }
 
-// DescribeRequiredVotes returns "1 vote of oncall and 1 of owners, or 1 of managers".
+// DescribeRequiredVotes returns "1 vote from oncall and 1 from owners, or 1 from managers".
 func DescribeRequiredVotes(q watcher.QuestionView) string {
 	text := rules.DescribeRequiredVotes(q.RequiredVotesByGroup)
 	for _, votes := range q.AlternativeQuorums {
@@ -219,11 +220,11 @@ func DescribeRequiredVotes(q watcher.QuestionView) string {
 	if q.VotesToKeep != nil {
 		text += " (to keep it: " + rules.DescribeRequiredVotes(q.VotesToKeep) + ")"
 	}
-	number, groups, _ := strings.Cut(text, " of ")
+	number, groups, _ := strings.Cut(strings.ReplaceAll(text, " of ", " from "), " from ")
 	if number == "1" {
-		return "1 vote of " + groups
+		return "1 vote from " + groups
 	}
-	return number + " votes of " + groups
+	return number + " votes from " + groups
 }
 
 // RollbackSpec returns how the plan rolls this deployment back.

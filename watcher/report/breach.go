@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -36,7 +37,7 @@ func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
 			continue
 		}
 		if reason := reasonNotToCount(evaluation, spec); reason != "" {
-			r.UncountedBreach = firstSentence(evaluation.Reason) + " " + reason
+			r.UncountedBreach = firstSentence(phrase.NameQuery(evaluation.Reason, evaluation)) + " " + reason
 		} else if !degrades {
 			breach, degrades = &evaluations[i], !isMeasurement && spec.Kind != kindSecurityScan
 		}
@@ -80,7 +81,7 @@ func (r *Release) recordBreach(e watcher.Entry, breach rules.Evaluation, degrade
 		r.degradedBeforeBreach = r.DegradedFor
 	}
 	if r.Symptom == "" || e.Ruling != nil {
-		r.Symptom = cmp.Or(breach.Reason, breach.RuleName+" is breached.")
+		r.Symptom = cmp.Or(phrase.NameQuery(breach.Reason, breach), breach.RuleName+" is breached.")
 	}
 	if degrades && !r.isDegraded {
 		r.degradedUntil = slices.MaxFunc([]time.Time{cmp.Or(breach.Attribution.BeganAt, e.At), r.DeployedAt, r.degradedUntil}, time.Time.Compare)

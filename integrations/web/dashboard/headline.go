@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -71,7 +72,7 @@ func (w *shownWatch) Headline() headline {
 	case worst.GraveHarm.MustPage() && worst.Verdict != rules.VerdictBreached:
 		return headline{w.Name() + ": " + strings.TrimSuffix(shortenReason(worst.GraveHarm.Text), "."), "No rule is breached yet."}
 	case stateOfRule(worst) == stateBreached, stateOfRule(worst) == stateWorse:
-		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeSupport(worst), w.describeInPlanTerms(worst), describeDoubtAboutCause(w.currentCause()))}
+		return headline{w.describeSymptom(phrase.NameQuery(worst.Reason, worst)), joinSentences(w.describeSupport(worst), w.describeInPlanTerms(worst), describeDoubtAboutCause(w.currentCause()))}
 	case w.IsBreachOutOfSight():
 		return headline{w.describeSymptom(w.Finding()), "That was measured earlier. Now: " + worst.Summarize()}
 	case w.Finding() != "":

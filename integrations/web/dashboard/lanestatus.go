@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -90,7 +91,7 @@ func describeHarm(e rules.Evaluation) string {
 	if e.GraveHarm != nil && e.Verdict != rules.VerdictBreached {
 		return shortenReason(e.GraveHarm.Text)
 	}
-	return shortenReason(e.Reason)
+	return shortenReason(phrase.NameQuery(e.Reason, e))
 }
 
 // describeLastRelease is also all that a standby knows about an open watch.

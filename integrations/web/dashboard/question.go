@@ -170,7 +170,7 @@ func (w *shownWatch) describeJoinedQuestions(lanes []watcher.LaneView) string {
 
 type voterStatus struct{ Person, Status string }
 
-// RequiredVotes returns "1 vote of oncall".
+// RequiredVotes returns "1 vote from oncall".
 func (w *shownWatch) RequiredVotes() string { return messages.DescribeRequiredVotes(*w.Question) }
 
 // Voters lists who is asked, and what they have done.

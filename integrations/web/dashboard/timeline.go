@@ -2,8 +2,7 @@ package dashboard
 
 import (
 	"cmp"
-	"fmt"
-	"path/filepath"
+	"maps"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -90,11 +89,17 @@ func (w *shownWatch) describeAuthority(e watcher.Entry) string {
 		return ""
 	}
 	clause := e.Ruling.MatchedAuthority
-	text := fmt.Sprintf("Authority %d of %s: %s", e.Ruling.AuthorityIndex+1, filepath.Base(w.Plan.File), clause.Power)
-	if clause.Power != rules.PowerAuto && len(clause.RequiredVotesByGroup) > 0 {
-		text += ", " + rules.DescribeRequiredVotes(clause.RequiredVotesByGroup)
+	switch clause.Power {
+	case rules.PowerAuto:
+		return "The plan allows an automatic rollback."
+	case rules.PowerVeto:
+		return "The plan allows a rollback unless " + rules.JoinOr(slices.Sorted(maps.Keys(clause.RequiredVotesByGroup))) + " objects."
+	case rules.PowerAsk:
+		votes := messages.DescribeRequiredVotes(watcher.QuestionView{RequiredVotesByGroup: clause.RequiredVotesByGroup})
+		return "The plan requires " + votes + "."
+	default:
+		return "The plan allows only a notification."
 	}
-	return text + "."
 }
 
 // listReasoning has only the cause for a watch of an older version of Bakewatch.

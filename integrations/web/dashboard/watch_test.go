@@ -33,7 +33,7 @@ func TestWatchPageTellsWhoDecidedEvenAfterTheLaneHasForgottenIt(t *testing.T) {
 		l.deploy(fmt.Sprint("3.0.", i))
 	}
 	l.expectTextsInOrder(t, path, "checkout 2.4.0 was rolled back to 2.3.9", "It began with the deployment.", "limit 1%", "Open in Prometheus", "eve deployed 2.4.0.",
-		"Authority 1 of checkout.toml: ask, 1 of oncall.", "paged through pager", "ana voted to roll back", "Identified by login.")
+		"The plan requires 1 vote from oncall.", "paged through pager", "ana voted to roll back", "Identified by login.")
 	for _, unknown := range []string{"0", "2", "999", "x"} {
 		l.expectTextsInOrder(t, WatchPathPrefix+unknown, "error: not found")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -159,6 +160,11 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 func (r ruleExplanation) formatEvidenceAndSettings() []string {
 	e := r.Evaluation
 	lines := strings.SplitAfter(e.Reason, ". ")
+	for i, line := range lines {
+		if strings.HasPrefix(line, "Evidence: ") {
+			lines[i] = cmp.Or(phrase.Odds(e), line)
+		}
+	}
 	for _, o := range e.ReferenceObservations {
 		if o.NotComparedReason != "" {
 			continue // the reason has it

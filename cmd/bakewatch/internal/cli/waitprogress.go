@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/phrase"
-	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -50,8 +49,9 @@ func describeWatchProgress(view watcher.WatchView, now time.Time) string {
 	}
 	verdicts := make([]string, len(view.Evaluations))
 	for i, e := range view.Evaluations {
-		if verdicts[i] = e.RuleName + " " + e.Verdict.String(); e.MeasuredValue != nil {
-			verdicts[i] += " (" + quantity.Format(*e.MeasuredValue, quantity.Unit(e.Unit)) + ")"
+		verdicts[i] = e.RuleName + " " + e.Verdict.String()
+		if figure := phrase.Figure(e); figure != "" {
+			verdicts[i] += " (" + figure + ")"
 		}
 	}
 	return joinNonEmpty(" ", view.Lane.Service, view.Version+":", state+".", strings.Join(verdicts, ", ")+".", status.DescribeAutoRollbackForecast(), view.NoTrafficText)

@@ -27,6 +27,10 @@ var formerWords = strings.NewReplacer(
 	"Over several minutes, the mean is", "Requests take",
 	"This version has had it from its start.", "It began with the deployment.",
 	"To roll the rest of", "To take the rest of",
+	"No action is taken:", "Only recording it:",
+	"If that is intended", "If that is meant",
+	"because the config file doesn't name", "because the daemon's file doesn't name",
+	"Raise settle in the config file", "Raise settle in the daemon's file",
 	"To roll one back", "To take one back",
 	"Bakewatch changes nothing more, and tells", "Bakewatch does nothing more. It tells",
 )

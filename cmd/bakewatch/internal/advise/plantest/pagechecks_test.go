@@ -35,7 +35,7 @@ func runAndCheckPages(tb testing.TB, daemonFile string, script *plantest.Script)
 }
 
 var (
-	waitingPattern = regexp.MustCompile(`Not rolling back now:|Asking first:|Waiting for objections first:|Only recording it:|It wasn't rolled back:`)
+	waitingPattern = regexp.MustCompile(`Not rolling back now:|Asking first:|Waiting for objections first:|No action is taken:|It wasn't rolled back:`)
 	coursePattern  = regexp.MustCompile(waitingPattern.String() + `|Without an answer|rolls? back by itself|Next, Bakewatch|Bakewatch (keeps|has stopped) watching`)
 	commandPattern = regexp.MustCompile(`^(To|More)\b.*: bakewatch |^To replace it|^To undo it`)
 	harmPattern    = regexp.MustCompile(`Usual(ly)?: |same minutes|^It began |Counted since|^Look at |^Also seen in`)

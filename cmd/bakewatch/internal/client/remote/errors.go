@@ -122,7 +122,7 @@ func (c *Client) readFailure(r request, response *http.Response) *Error {
 		return c.explainProblem(r, problem)
 	case !strings.HasPrefix(r.path, web.APIPathPrefix):
 		return c.explainRefusedEvent(problem)
-	case strings.Contains(problem.Hint, web.APIPathPrefix) || strings.Contains(problem.Hint, "the daemon's file"):
+	case strings.Contains(problem.Hint, web.APIPathPrefix) || strings.Contains(problem.Hint, "the config file"):
 		return c.newOlderDaemonError()
 	}
 	return c.explainStatus(response, body)
