@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/configs/internal/glob"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -21,7 +20,7 @@ func listAliasedServices(p rules.Plan, globs []string) (names []string) {
 			continue
 		}
 		for _, g := range globs {
-			if name := glob.FindCommonName(strings.TrimLeft(alias, "/"), g); name != "" {
+			if name := findCommonName(strings.TrimLeft(alias, "/"), g); name != "" {
 				names = append(names, name)
 			}
 		}
@@ -99,7 +98,7 @@ func findHeldAlias(alias, service string, holders map[string]string, globs []str
 		return "" // like the service's own name, "argocd/shop-api" wins over "argocd/shop-*"
 	}
 	for _, held := range globs {
-		if holders[held] != service && glob.FindCommonName(alias, held) != "" {
+		if holders[held] != service && findCommonName(alias, held) != "" {
 			return held
 		}
 	}

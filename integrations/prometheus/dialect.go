@@ -12,7 +12,6 @@ import (
 
 	"github.com/prometheus/common/model"
 
-	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/exactnames"
 	"github.com/bakewatch/bakewatch/internal/login"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -106,10 +105,10 @@ func (t dialectTransport) RoundTrip(r *http.Request) (_ *http.Response, err erro
 		return t.sendUncachedIfVictoriaMetrics(r)
 	case dialectMinimal:
 		list := sync.OnceValues(func() ([]string, error) { return t.source.listAllMetrics(ctx) })
-		r, err = rewriteQuery(r, model.MetricNameLabel, func(query string) (string, error) { return exactnames.Rewrite(query, list) })
+		r, err = rewriteQuery(r, model.MetricNameLabel, func(query string) (string, error) { return rewriteWithExactNames(query, list) })
 	case dialectManaged:
 	}
-	if errors.Is(err, exactnames.ErrTooMany) {
+	if errors.Is(err, errTooManyNames) {
 		return nil, rules.NewQueryError(rules.QueryResultTooLarge, "%w", err)
 	} else if err != nil {
 		return nil, err

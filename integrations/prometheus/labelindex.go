@@ -11,7 +11,6 @@ import (
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 
-	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/exactnames"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -101,7 +100,7 @@ func (l labelSearch) query(ctx context.Context, s *Source) (words []string, _ v1
 	}
 	for _, window := range windows {
 		value, warnings, _, err := s.prometheusAPI.Query(ctx, fmt.Sprintf("%slast_over_time(%s[%s]))", aggregation, l.selector, model.Duration(window)), l.period.To)
-		if errors.Is(err, exactnames.ErrTooMany) {
+		if errors.Is(err, errTooManyNames) {
 			break // such a search only serves hints
 		}
 		samples, _ := value.(model.Vector)

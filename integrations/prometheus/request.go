@@ -11,7 +11,6 @@ import (
 
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 
-	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/timeshift"
 	"github.com/bakewatch/bakewatch/internal/partial"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -35,7 +34,7 @@ func (q boundQuery) alignedTo(grid timeGrid) boundQuery {
 	if delay == 0 || grid.count == 1 || q.source.cfg.IsArchive || q.source.isVictoriaMetrics() {
 		return q
 	}
-	if text, ok := timeshift.Delay(q.promQL, delay); ok {
+	if text, ok := delayQuery(q.promQL, delay); ok {
 		q.delay, q.delayedPromQL = delay, text
 	}
 	return q

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/internal/packed"
 )
 
 // Window is a sliding window with a row of counts for each instant. The zero value is empty.
@@ -20,19 +19,19 @@ func (w *Window) Add(at time.Time, length rules.Duration, row ...float64) {
 	now, rest := at.UnixMilli(), w.bytes
 	for w.rowCount > 0 && now-w.oldest >= time.Duration(length).Milliseconds() {
 		for range 1 + len(row) {
-			_, rest = packed.Cut(rest)
+			_, rest = cutPacked(rest)
 		}
 		if w.rowCount--; w.rowCount > 0 {
-			gap, _ := packed.Cut(rest)
+			gap, _ := cutPacked(rest)
 			w.oldest += int64(gap)
 		}
 	}
 	if w.rowCount == 0 {
 		w.oldest, w.newest = now, now
 	}
-	added := packed.Append(make([]byte, 0, 64), float64(now-w.newest))
+	added := appendPacked(make([]byte, 0, 64), float64(now-w.newest))
 	for _, count := range row {
-		added = packed.Append(added, count)
+		added = appendPacked(added, count)
 	}
 	if len(rest)+len(added) > cap(w.bytes) {
 		w.bytes = slices.Grow([]byte(nil), (len(rest)+len(added))*9/8) // append would double it
@@ -48,9 +47,9 @@ func (w *Window) Duration(interval time.Duration) time.Duration {
 // ForEachRow reads each row into row, oldest first, and calls visit.
 func (w *Window) ForEachRow(row []float64, visit func()) {
 	for rest := w.bytes; len(rest) > 0; visit() {
-		_, rest = packed.Cut(rest)
+		_, rest = cutPacked(rest)
 		for i := range row {
-			row[i], rest = packed.Cut(rest)
+			row[i], rest = cutPacked(rest)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
-	"github.com/bakewatch/bakewatch/watcher/backtest/internal/restarts"
 )
 
 // Search says where to look for a service's deployments in the metrics.
@@ -52,7 +51,7 @@ func (s Search) FindDeployments(ctx context.Context) (found []Deployment, notes 
 		}
 		t.addInstant(at, results[0], requests.Samples)
 	})
-	if query, ok := restarts.NewQuery(s.Plan, s.Environment); ok && t.lacksReplicaSets() && !s.UsesReplicaSets && len(s.Plan.SeriesSelection.SlotMatchers) == 0 {
+	if query, ok := newRestartQuery(s.Plan, s.Environment); ok && t.lacksReplicaSets() && !s.UsesReplicaSets && len(s.Plan.SeriesSelection.SlotMatchers) == 0 {
 		return s.findRestarts(ctx, query)
 	}
 	return t.listDeployments(), append(t.describeGaps(), t.describeSmallVersions()...)

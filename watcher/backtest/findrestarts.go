@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/backtest/internal/restarts"
 )
 
 // restartSearchStep is coarse, because the answers have a series for each instance.
@@ -37,7 +36,7 @@ func (s Search) findRestarts(ctx context.Context, query rules.Query) (found []De
 
 // readRestarts returns the rollouts, and a timeline that has only gaps.
 func (s Search) readRestarts(ctx context.Context, query rules.Query, period rules.TimeRange, step time.Duration) ([]rules.TimeRange, *timeline) {
-	history, t := restarts.NewHistory(step), &timeline{search: s}
+	history, t := newRestartHistory(step), &timeline{search: s}
 	s.readInstants(ctx, period, step, []rules.Query{query}, func(at time.Time, results []rules.QueryResult) {
 		if result := results[0]; result.Err == nil && len(result.Samples) > 0 {
 			history.Add(at, result.Samples)

@@ -37,24 +37,24 @@ func (c Config) findFix(ctx context.Context, r *Result, all []Deployment) (*fix,
 		return nil, err
 	}
 	for i, d := range releases {
-		course, err := f.follow(ctx, d)
+		fate, err := f.follow(ctx, d)
 		switch {
 		case err != nil:
 			return nil, err
-		case course == absent && i > 0:
+		case fate == absent && i > 0:
 			return &fix{d.Event.Version, d.Event.OccurredAt}, nil
-		case course != lasting:
+		case fate != lasting:
 			return nil, nil
 		}
 	}
 	return nil, nil
 }
 
-// course is what became of the trouble while one version was live.
-type course int
+// fate is what became of the trouble while one version was live.
+type fate int
 
 const (
-	unrelated course = iota // it ended by itself, or data is missing
+	unrelated fate = iota // it ended by itself, or data is missing
 	lasting
 	absent
 )
@@ -90,7 +90,7 @@ func (c Config) newFollowUp(ctx context.Context, r *Result, releases []Deploymen
 }
 
 // follow watches a version for its bake, and beyond that for as long as the trouble goes on.
-func (f *followUp) follow(ctx context.Context, d Deployment) (course, error) {
+func (f *followUp) follow(ctx context.Context, d Deployment) (fate, error) {
 	// Until then, the trouble of the old instances may still show.
 	settledAt := d.lastEventAt().Add(min(maxPause, f.bake))
 	bakedAt := latest(d.lastEventAt().Add(f.bake), f.blamed.NotifiedAt)

@@ -12,7 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
-	"github.com/bakewatch/bakewatch/watcher/backtest/internal/minutes"
 )
 
 // Spared is what a rollback would have changed about a bad deployment.
@@ -66,7 +65,7 @@ func (c Config) measureSpared(ctx context.Context, t trouble) Spared {
 	return s
 }
 
-func (s *Spared) countFailures(during, usual minutes.Totals, blaming rules.RuleSpec) {
+func (s *Spared) countFailures(during, usual minuteTotals, blaming rules.RuleSpec) {
 	failed := during.FailuresAbove(usual)
 	isAboutLife := blaming.WatchesLife() || slices.Contains([]string{"up", "crash"}, blaming.Kind)
 	switch {

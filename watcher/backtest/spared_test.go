@@ -4,18 +4,17 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/backtest/internal/minutes"
 )
 
 func TestSparedSaysOnlyWhatWasMeasured(t *testing.T) {
-	usual := minutes.Totals{Sum: 60, Count: 60_000, Known: 60}
-	calm, failing := minutes.Totals{Sum: 35, Count: 30_000, Known: 30}, minutes.Totals{Sum: 2_996, Count: 30_000, Known: 30}
-	withGap := func(t minutes.Totals) minutes.Totals {
+	usual := minuteTotals{Sum: 60, Count: 60_000, Known: 60}
+	calm, failing := minuteTotals{Sum: 35, Count: 30_000, Known: 30}, minuteTotals{Sum: 2_996, Count: 30_000, Known: 30}
+	withGap := func(t minuteTotals) minuteTotals {
 		t.Missing = 1
 		return t
 	}
 	for want, c := range map[string]struct {
-		during      minutes.Totals
+		during      minuteTotals
 		kind        string
 		minutes     int
 		needsPerson bool
@@ -26,7 +25,7 @@ func TestSparedSaysOnlyWhatWasMeasured(t *testing.T) {
 		"Gone 30m sooner. No more requests failed than usual.":                           {calm, "latency", 30, false},
 		"Gone 30m sooner. Its metrics don't count requests that are lost or refused.":    {calm, rules.KindWork, 30, false},
 		"Gone 30m sooner. Its failed requests can't be counted: the metrics have a gap.": {withGap(calm), "latency", 30, false},
-		"Nothing spared. You ended it as soon as a rollback would have.":                 {minutes.Totals{}, "error-rate", 0, false},
+		"Nothing spared. You ended it as soon as a rollback would have.":                 {minuteTotals{}, "error-rate", 0, false},
 	} {
 		s := Spared{From: atMinute(0), To: atMinute(c.minutes), NeedsPerson: c.needsPerson}
 		s.countFailures(c.during, usual, rules.RuleSpec{Kind: c.kind})

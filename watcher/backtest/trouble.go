@@ -11,7 +11,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
-	"github.com/bakewatch/bakewatch/watcher/backtest/internal/minutes"
 )
 
 const (
@@ -104,14 +103,14 @@ func (t trouble) findSource(measure picture.Measure) *read.NeighborSource {
 }
 
 // readMinutes reads all versions of the service together, with one or two queries for each day.
-func (c Config) readMinutes(ctx context.Context, t trouble, source *read.NeighborSource) minutes.Series {
+func (c Config) readMinutes(ctx context.Context, t trouble, source *read.NeighborSource) minuteSeries {
 	shown := t.shownPeriod(c.Period.To)
 	from := earliest(shown.From, t.DeployedAt.Add(-usualSpan)).Truncate(time.Minute)
 	period := rules.TimeRange{From: from.Add(time.Minute), To: earliest(c.Period.To, latest(shown.To, t.end.Add(maxRealRollback)))}
 	queries, readTotals := newMinuteQueries(source)
-	series := minutes.Series{From: from}
+	series := minuteSeries{From: from}
 	Search{Sampler: c.Simulation.Sampler}.readInstants(ctx, period, time.Minute, queries, func(_ time.Time, results []rules.QueryResult) {
-		totals := minutes.Totals{Missing: 1}
+		totals := minuteTotals{Missing: 1}
 		hasFailed := slices.ContainsFunc(results, func(r rules.QueryResult) bool { return r.Err != nil })
 		if !hasFailed && len(results[0].Samples) > 0 {
 			totals = readTotals(results)
@@ -122,19 +121,19 @@ func (c Config) readMinutes(ctx context.Context, t trouble, source *read.Neighbo
 }
 
 // newMinuteQueries returns queries of which the first has a result whenever the service has series.
-func newMinuteQueries(source *read.NeighborSource) ([]rules.Query, func([]rules.QueryResult) minutes.Totals) {
+func newMinuteQueries(source *read.NeighborSource) ([]rules.Query, func([]rules.QueryResult) minuteTotals) {
 	if source.Measure == picture.Errors {
 		failed, all := source.CountQueries(time.Minute)
-		return []rules.Query{all, failed}, func(results []rules.QueryResult) minutes.Totals {
+		return []rules.Query{all, failed}, func(results []rules.QueryResult) minuteTotals {
 			count := addSamples(results[0])
-			return minutes.Totals{Sum: min(count, addSamples(results[1])), Count: count, Known: 1}
+			return minuteTotals{Sum: min(count, addSamples(results[1])), Count: count, Known: 1}
 		}
 	}
 	var rates read.Rates
 	rates.Add(source, 0)
-	return []rules.Query{rates.Query}, func(results []rules.QueryResult) minutes.Totals {
+	return []rules.Query{rates.Query}, func(results []rules.QueryResult) minuteTotals {
 		rate := rates.Read(results[0].Samples)[0]
-		return minutes.Totals{Sum: rate.Sum, Count: rate.Count, Known: 1}
+		return minuteTotals{Sum: rate.Sum, Count: rate.Count, Known: 1}
 	}
 }
 

@@ -16,9 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/controls"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/desk"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
-	"github.com/bakewatch/bakewatch/watcher/loop/internal/looks"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/pages"
-	"github.com/bakewatch/bakewatch/watcher/loop/internal/proposals"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/query"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/releases"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
@@ -40,10 +38,10 @@ type Owner struct {
 	rounds    *rounds.Pipeline
 	causes    *cause.Finder
 	signs     *signs.Finder
-	looks     *looks.Looker
+	looks     *looker
 	versions  *versions.Follower
 	pages     *pages.Book
-	proposals *proposals.Follower
+	proposals *proposalFollower
 	controls  *controls.Keeper
 	releases  *releases.Coordinator
 
@@ -87,13 +85,13 @@ func NewOwner(c Config) (*Owner, error) {
 	o.rounds = rounds.NewPipeline(o.tasks, o.lanes)
 	o.causes = cause.New(cause.Config{Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, Apply: apply, PlansInEnvironment: o.listPlansOfNeighbors})
 	o.signs = &signs.Finder{Loop: o.tasks, Queries: queries, Rounds: o.rounds, Apply: apply}
-	o.looks = &looks.Looker{Loop: o.tasks, Queries: queries, Apply: apply, BuildRules: c.BuildRules, PlanForDeployment: c.PlanForDeployment}
+	o.looks = &looker{Loop: o.tasks, Queries: queries, Apply: apply, BuildRules: c.BuildRules, PlanForDeployment: c.PlanForDeployment}
 	o.versions = versions.New(versions.Config{
 		Loop: o.tasks, Lanes: o.lanes, Queries: queries, Apply: apply, QueryLiveVersion: c.RollbackRunner.QueryLiveVersion,
 		PlanForDeployment: c.PlanForDeployment, PlansAndEnvironments: o.newDiscoverablePlansFunc(), DiscoveryInterval: c.DiscoveryInterval,
 	})
-	advancer, _ := c.RollbackRunner.(proposals.Advancer)
-	o.proposals = &proposals.Follower{
+	advancer, _ := c.RollbackRunner.(proposalAdvancer)
+	o.proposals = &proposalFollower{
 		Loop: o.tasks, Apply: apply, Runner: advancer, ConfirmLease: c.ConfirmLease,
 		Guards: c.ActiveSafetyGuardsForService, PlanForDeployment: c.PlanForDeployment,
 	}

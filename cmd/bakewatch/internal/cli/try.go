@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/overview"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
@@ -27,7 +26,7 @@ type trial struct {
 	initOptions
 	replayOptions
 	opensReport bool
-	findings    overview.Findings
+	findings    overview
 }
 
 func newTryCommand(p *Program) *cobra.Command {

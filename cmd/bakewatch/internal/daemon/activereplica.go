@@ -14,7 +14,6 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/marks"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podselect"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/renames"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/retention"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -144,8 +143,8 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	return err
 }
 
-func (d *Daemon) newRenameKeeper(owner *loop.Owner) *renames.Keeper {
-	return &renames.Keeper{
+func (d *Daemon) newRenameKeeper(owner *loop.Owner) *renameKeeper {
+	return &renameKeeper{
 		Settings: d.settings, Owner: owner, Switch: d.rollbackSwitch, ListMoves: d.intake.Inventory.ListMoves, ReadPlanOfWatch: d.sender.ReadPlanOfWatch, Log: d.cfg.Log,
 	}
 }

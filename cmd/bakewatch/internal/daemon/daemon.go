@@ -24,9 +24,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/oncall"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/profiling"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/releaserows"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/renames"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
@@ -93,8 +91,8 @@ type Daemon struct {
 	callbacks      *callbacks
 	pages          *pages
 	rows           *releaserows.Keeper
-	renames        atomic.Pointer[renames.Keeper] // nil on a standby
-	hasBeenActive  chan struct{}                  // gets a value then, if it has room
+	renames        atomic.Pointer[renameKeeper] // nil on a standby
+	hasBeenActive  chan struct{}                // gets a value then, if it has room
 }
 
 // maxShutdownDelayByRollback is how long a running rollback may delay the shutdown.
@@ -136,7 +134,7 @@ func (d *Daemon) startProfiling(ctx context.Context) error {
 	if address == "" {
 		return nil
 	}
-	server, err := profiling.Start(ctx, address)
+	server, err := startProfilingServer(ctx, address)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ var floors = []struct {
 	packages []string
 }{
 	{"words", []string{"rules", "rules/quantity", "rules/eventsource", "internal/..."}},
-	{"the judge's tools", []string{"rules/promql", "rules/counting", "rules/internal/packed", "internal/pastcache"}},
+	{"the judge's tools", []string{"rules/promql", "rules/counting", "internal/pastcache"}},
 	{"the picture", []string{picturePackage}},
 	{"the reader", []string{"internal/judge/read", "internal/picture/..."}},
 	{"the yardstick", []string{"internal/judge/yardstick", "internal/judge/percentile"}},

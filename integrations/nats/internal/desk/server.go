@@ -19,7 +19,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/cluster"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
-	"github.com/bakewatch/bakewatch/integrations/nats/internal/service"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/version"
@@ -93,7 +92,7 @@ func Serve(c *link.Conn, cfg ServerConfig) (stop func() error, err error) {
 		ServerConfig: cfg, ctx: ctx, partition: c.Partition,
 		maxReplySize: int(c.NATS.MaxPayload()) - 1024, // room for headers
 	}
-	running, err := service.Start(c.NATS, service.Config{
+	running, err := startMicroService(c.NATS, microConfig{
 		Name: "bakewatch", Version: apiVersion, Description: "The API of Bakewatch", Endpoints: s.listEndpoints(), Guard: c.GuardReplies,
 	})
 	stop = func() error {
@@ -114,9 +113,9 @@ func Serve(c *link.Conn, cfg ServerConfig) (stop func() error, err error) {
 	return stop, nil
 }
 
-func (s *server) listEndpoints() []service.Endpoint {
+func (s *server) listEndpoints() []microEndpoint {
 	d := s.Desk
-	endpoints := []service.Endpoint{
+	endpoints := []microEndpoint{
 		s.newEndpoint(methodListLanes, newJSONHandler(s.listLanesPage)),
 		s.newEndpoint(methodShowWatch, newJSONHandler(func(ctx context.Context, _ *nats.Msg, r showWatchRequest) (watcher.WatchView, error) {
 			return d.ShowWatch(ctx, r.WatchRef)
@@ -147,8 +146,8 @@ func (s *server) listEndpoints() []service.Endpoint {
 	return endpoints
 }
 
-func (s *server) newEndpoint(method string, handle requestHandler) service.Endpoint {
-	return service.Endpoint{
+func (s *server) newEndpoint(method string, handle requestHandler) microEndpoint {
+	return microEndpoint{
 		Name: method, Subject: apiSubject(s.partition, method), QueueGroup: micro.DefaultQueueGroup,
 		Handle: func(req *nats.Msg) error { return s.handleAndRespond(req, handle) },
 	}

@@ -10,13 +10,12 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop/internal/elsewhere"
 )
 
 // Table has all lanes. Only its snapshots and Environments may be read outside the loop.
 type Table struct {
 	All            []*State // of this partition
-	Environments   elsewhere.Index
+	Environments   environmentIndex
 	byID           map[rules.LaneID]*State
 	flagsByService map[rules.LaneID][]*State // by the lane without a flag
 	foreign        map[rules.LaneID]*State

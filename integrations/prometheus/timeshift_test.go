@@ -1,4 +1,4 @@
-package timeshift
+package prometheus
 
 import (
 	"testing"
@@ -16,7 +16,7 @@ func TestOnlyWhatReadsTheOuterTimeIsDelayed(t *testing.T) {
 		`rate(x[1m] @ 100)`:                  "",
 		`x{`:                                 "",
 	} {
-		if got, ok := Delay(query, 5*time.Second); got != want || ok != (want != "") {
+		if got, ok := delayQuery(query, 5*time.Second); got != want || ok != (want != "") {
 			t.Errorf("%s: got %q, want %q", query, got, want)
 		}
 	}

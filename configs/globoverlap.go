@@ -1,5 +1,4 @@
-// Package glob finds out whether two globs can match the same name.
-package glob
+package configs
 
 import (
 	"regexp"
@@ -10,11 +9,13 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 )
 
-const wildcards = `*?[{\`
+// This file finds out whether two globs can match the same name.
 
-// FindCommonName returns a name that both globs match, or "". It takes at most the product of their lengths.
-func FindCommonName(a, b string) string {
-	i, j := strings.IndexAny(a, wildcards), strings.IndexAny(b, wildcards)
+const globWildcards = `*?[{\`
+
+// findCommonName returns a name that both globs match, or "". It takes at most the product of their lengths.
+func findCommonName(a, b string) string {
+	i, j := strings.IndexAny(a, globWildcards), strings.IndexAny(b, globWildcards)
 	switch prefix := max(0, min(i, j)-1); { // "a/**" matches "a"
 	case i < 0 && doublestar.MatchUnvalidated(b, a):
 		return a
@@ -23,16 +24,16 @@ func FindCommonName(a, b string) string {
 	case i < 0 || j < 0 || a[:prefix] != b[:prefix]:
 		return ""
 	}
-	s := search{compile(a), compile(b), map[state]bool{}}
+	s := globSearch{compileGlob(a), compileGlob(b), map[globState]bool{}}
 	return s.findName(uint32(s.a.Start), uint32(s.b.Start), "") //nolint:gosec // indexes
 }
 
-var token = regexp.MustCompile(`(?s)\\.|\[(\\.|[^\]])+\]|/\*\*$|\*\*/?|.`)
+var globToken = regexp.MustCompile(`(?s)\\.|\[(\\.|[^\]])+\]|/\*\*$|\*\*/?|.`)
 
-// compile errs on the side of matching more.
-func compile(glob string) *syntax.Prog {
+// compileGlob errs on the side of matching more.
+func compileGlob(glob string) *syntax.Prog {
 	depth := 0
-	parsed, err := syntax.Parse(token.ReplaceAllStringFunc(glob, func(t string) string {
+	parsed, err := syntax.Parse(globToken.ReplaceAllStringFunc(glob, func(t string) string {
 		switch {
 		case t == "{":
 			depth++
@@ -46,36 +47,36 @@ func compile(glob string) *syntax.Prog {
 			return "."
 		case t[0] == '[':
 			return strings.Replace(t, "[!", "[^", 1)
-		case expressions[t] != "":
-			return expressions[t]
+		case globExpressions[t] != "":
+			return globExpressions[t]
 		}
 		return regexp.QuoteMeta(strings.TrimPrefix(t, `\`))
 	}), syntax.DotNL|syntax.PerlX)
 	if err != nil {
-		return compile("**")
+		return compileGlob("**")
 	}
 	program, _ := syntax.Compile(parsed.Simplify()) // it never fails
 	return program
 }
 
-var expressions = map[string]string{"?": "[^/]", "*": "[^/]*", "**": ".*", "**/": "(.*/)?", "/**": "(/.*)?"}
+var globExpressions = map[string]string{"?": "[^/]", "*": "[^/]*", "**": ".*", "**/": "(.*/)?", "/**": "(/.*)?"}
 
-// search runs two automata side by side.
-type search struct {
+// globSearch runs two automata side by side.
+type globSearch struct {
 	a, b *syntax.Prog
-	seen map[state]bool
+	seen map[globState]bool
 }
 
-type state struct {
+type globState struct {
 	i, j    uint32
 	isEmpty bool
 }
 
-func (s search) findName(i, j uint32, name string) string {
-	if s.seen[state{i, j, name == ""}] {
+func (s globSearch) findName(i, j uint32, name string) string {
+	if s.seen[globState{i, j, name == ""}] {
 		return ""
 	}
-	s.seen[state{i, j, name == ""}] = true
+	s.seen[globState{i, j, name == ""}] = true
 	x, y := &s.a.Inst[i], &s.b.Inst[j]
 	if x.Op == syntax.InstMatch && y.Op == syntax.InstMatch {
 		return name

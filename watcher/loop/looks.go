@@ -1,6 +1,4 @@
-// Package looks looks at live versions again in their first day. All that it knows is in the journal, so the next active
-// replica simply goes on. It takes one look at a time, outside the loop, so that no watch waits for it.
-package looks
+package loop
 
 import (
 	"context"
@@ -19,17 +17,20 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
+// This file looks at live versions again in their first day. All that it knows is in the journal, so the next active
+// replica simply goes on. It takes one look at a time, outside the loop, so that no watch waits for it.
+
 const (
-	// queryTimeout is below the default interval, because a query takes a slot that a rule may need.
-	queryTimeout = 10 * time.Second
-	// pause follows a failure. It is also how soon a changed plan counts.
-	pause = 30 * time.Minute
-	// restFactor leaves Prometheus to the watches for most of the time, however many looks are due.
-	restFactor = 2
+	// lookQueryTimeout is below the default interval, because a query takes a slot that a rule may need.
+	lookQueryTimeout = 10 * time.Second
+	// lookPause follows a failure. It is also how soon a changed plan counts.
+	lookPause = 30 * time.Minute
+	// lookRestFactor leaves Prometheus to the watches for most of the time, however many looks are due.
+	lookRestFactor = 2
 )
 
-// Looker is a job of the loop.
-type Looker struct {
+// looker is a job of the loop.
+type looker struct {
 	Loop              *tasks.Loop
 	Queries           query.Runner
 	Apply             lanes.ApplyFunc
@@ -42,7 +43,7 @@ type Looker struct {
 }
 
 // Visit starts the lane's look if it is due.
-func (k *Looker) Visit(h *lanes.State, now time.Time) {
+func (k *looker) Visit(h *lanes.State, now time.Time) {
 	past := watcher.FindWatchToLookAt(h.Lane)
 	if past == nil || k.isRunning || isAhead(k.restsUntil, now) || now.Sub(past.OpenedAt) > effect.StaleAfter {
 		return
@@ -51,7 +52,7 @@ func (k *Looker) Visit(h *lanes.State, now time.Time) {
 	if isAhead(*dueAt, now) {
 		return
 	}
-	*dueAt = now.Add(pause)
+	*dueAt = now.Add(lookPause)
 	d := h.Ledger.Ended.Deployment
 	plan := k.PlanForDeployment(d)
 	if plan == nil {
@@ -68,16 +69,16 @@ func (k *Looker) Visit(h *lanes.State, now time.Time) {
 }
 
 // isAhead is false for a time that a step of the clock has left far away.
-func isAhead(at, now time.Time) bool { return at.After(now) && at.Sub(now) <= pause }
+func isAhead(at, now time.Time) bool { return at.After(now) && at.Sub(now) <= lookPause }
 
-func (k *Looker) start(h *lanes.State, watchSeq uint64, c judge.Config, look effect.Look) {
+func (k *looker) start(h *lanes.State, watchSeq uint64, c judge.Config, look effect.Look) {
 	lane, marks, startedAt := h.ID, marksBefore(h.Periods(), look.DeployedAt), k.Loop.Now()
 	k.isRunning = true
 	k.Loop.Go(func() {
 		result, err := k.look(c, look, marks)
 		k.Loop.Send(func(ctx context.Context) {
 			now := k.Loop.Now()
-			k.isRunning, k.restsUntil = false, now.Add(restFactor*now.Sub(startedAt))
+			k.isRunning, k.restsUntil = false, now.Add(lookRestFactor*now.Sub(startedAt))
 			if err == nil {
 				report := &watcher.LookReport{Result: result, Offer: watcher.RollbackOffer{WatchSeq: watchSeq}, Plan: c.Plan}
 				err = k.Apply(ctx, lane, watcher.LaneInput{Look: report})
@@ -101,10 +102,10 @@ func marksBefore(p picture.Periods, deployedAt time.Time) picture.Periods {
 	return p
 }
 
-func (k *Looker) look(c judge.Config, look effect.Look, marks picture.Periods) (_ effect.Result, err error) {
+func (k *looker) look(c judge.Config, look effect.Look, marks picture.Periods) (_ effect.Result, err error) {
 	defer panics.Into(&err)
 	return c.LookLater(look, marks, func(r rules.BaselineRequest) (results [][]rules.QueryResult) {
-		b := evaluate.Batch{Prometheus: c.Plan.PrometheusName, From: r.From, To: r.To, Step: r.Step, Timeout: queryTimeout}
+		b := evaluate.Batch{Prometheus: c.Plan.PrometheusName, From: r.From, To: r.To, Step: r.Step, Timeout: lookQueryTimeout}
 		for one := range slices.Chunk(r.Queries, 1) {
 			if k.Loop.Err() != nil {
 				return [][]rules.QueryResult{{{Err: rules.NewQueryError(rules.QueryTimedOut, "the daemon stops")}}}

@@ -1,12 +1,10 @@
-package packed_test
+package counting
 
 import (
 	"math"
 	"testing"
 
 	"pgregory.net/rapid"
-
-	"github.com/bakewatch/bakewatch/rules/internal/packed"
 )
 
 func TestEveryNumberKeepsItsBits(t *testing.T) {
@@ -17,11 +15,11 @@ func TestEveryNumberKeepsItsBits(t *testing.T) {
 		numbers := rapid.SliceOf(number).Draw(t, "numbers")
 		var bytes []byte
 		for _, n := range numbers {
-			bytes = packed.Append(bytes, n)
+			bytes = appendPacked(bytes, n)
 		}
 		for _, want := range numbers {
 			var got float64
-			if got, bytes = packed.Cut(bytes); math.Float64bits(got) != math.Float64bits(want) {
+			if got, bytes = cutPacked(bytes); math.Float64bits(got) != math.Float64bits(want) {
 				t.Fatalf("got %v, want %v", got, want)
 			}
 		}

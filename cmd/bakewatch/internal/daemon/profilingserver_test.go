@@ -1,4 +1,4 @@
-package profiling
+package daemon
 
 import (
 	"io"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestProfilesAreOnlyForLocalNames(t *testing.T) {
-	s, err := Start(t.Context(), "127.0.0.1:0")
+	s, err := startProfilingServer(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestProfilesAreOnlyForLocalNames(t *testing.T) {
 			t.Errorf("%s gets %.60s", host, body)
 		}
 	}
-	if _, err := Start(t.Context(), s.Address); err == nil || !strings.Contains(err.Error(), "pprof_listen") {
+	if _, err := startProfilingServer(t.Context(), s.Address); err == nil || !strings.Contains(err.Error(), "pprof_listen") {
 		t.Errorf("with a port that is in use: %v", err)
 	}
 }

@@ -1,6 +1,4 @@
-// Package proposals takes the steps in Git that lanes ask for. All that it knows is in the journal, so the next
-// active replica simply goes on.
-package proposals
+package loop
 
 import (
 	"cmp"
@@ -15,34 +13,37 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
+// This file takes the steps in Git that lanes ask for. All that it knows is in the journal, so the next
+// active replica simply goes on.
+
 const (
-	maxRunningSteps = 4 // each may hold a clone in memory
-	stepTimeout     = 2 * time.Minute
+	maxRunningProposalSteps = 4 // each may hold a clone in memory
+	proposalStepTimeout     = 2 * time.Minute
 	// The pause between steps grows with the wait, because forges limit requests.
-	minPause, maxPause = 2 * time.Second, time.Minute
-	// quietFailures in a row aren't worth a message.
-	quietFailures = 2
+	minProposalPause, maxProposalPause = 2 * time.Second, time.Minute
+	// quietProposalFailures in a row aren't worth a message.
+	quietProposalFailures = 2
 )
 
-// Advancer is implemented by actions.RollbackRunner.
-type Advancer interface {
+// proposalAdvancer is implemented by actions.RollbackRunner.
+type proposalAdvancer interface {
 	AdvanceProposal(context.Context, actions.Grant, proposal.Request) (proposal.Status, error)
 }
 
-// Follower is a job of the loop.
-type Follower struct {
+// proposalFollower is a job of the loop.
+type proposalFollower struct {
 	Loop              *tasks.Loop
 	Apply             lanes.ApplyFunc
-	Runner            Advancer // nil in simulations
+	Runner            proposalAdvancer // nil in simulations
 	ConfirmLease      func(context.Context) error
 	Guards            func(service string) watcher.ActiveSafetyGuards
 	PlanForDeployment func(rules.Deployment) *rules.Plan
 
-	turns        lanes.Slots[map[uint64]*turn] // by watch
+	turns        lanes.Slots[map[uint64]*proposalTurn] // by watch
 	runningCount int
 }
 
-type turn struct {
+type proposalTurn struct {
 	isRunning    bool
 	endedAt      time.Time
 	withdraw     string // of the last step
@@ -50,14 +51,14 @@ type turn struct {
 }
 
 // Visit starts the lane's steps that are due.
-func (f *Follower) Visit(h *lanes.State, now time.Time) {
+func (f *proposalFollower) Visit(h *lanes.State, now time.Time) {
 	for _, p := range h.Ledger.Proposals {
-		if f.Runner == nil || !p.IsFollowed(now) || h.SuspendedReason != "" || f.runningCount >= maxRunningSteps {
+		if f.Runner == nil || !p.IsFollowed(now) || h.SuspendedReason != "" || f.runningCount >= maxRunningProposalSteps {
 			continue
 		}
 		t := f.turnOf(h, p.WatchSeq)
 		grant, request := h.NextProposalStep(p, f.guardsOf(h, p))
-		pause := min(max(now.Sub(p.Since)/20, minPause), maxPause)
+		pause := min(max(now.Sub(p.Since)/20, minProposalPause), maxProposalPause)
 		if !t.isRunning && (now.Sub(t.endedAt).Abs() >= pause || request.Withdraw != t.withdraw) {
 			f.startStep(h.ID, p.WatchSeq, t, grant, request)
 		}
@@ -65,7 +66,7 @@ func (f *Follower) Visit(h *lanes.State, now time.Time) {
 }
 
 // guardsOf counts a pull request as disarmed if any service that it moves is.
-func (f *Follower) guardsOf(h *lanes.State, p watcher.Proposal) watcher.ActiveSafetyGuards {
+func (f *proposalFollower) guardsOf(h *lanes.State, p watcher.Proposal) watcher.ActiveSafetyGuards {
 	guards, decision := f.Guards(h.ID.Service), h.Ledger.Release
 	if decision == nil || decision.WatchSeq != p.WatchSeq || decision.ToolStep() == "" {
 		return guards
@@ -78,22 +79,22 @@ func (f *Follower) guardsOf(h *lanes.State, p watcher.Proposal) watcher.ActiveSa
 	return guards
 }
 
-func (f *Follower) turnOf(h *lanes.State, watchSeq uint64) *turn {
+func (f *proposalFollower) turnOf(h *lanes.State, watchSeq uint64) *proposalTurn {
 	turns := f.turns.Of(h)
 	if *turns == nil {
-		*turns = map[uint64]*turn{}
+		*turns = map[uint64]*proposalTurn{}
 	}
 	if (*turns)[watchSeq] == nil {
-		(*turns)[watchSeq] = &turn{}
+		(*turns)[watchSeq] = &proposalTurn{}
 	}
 	return (*turns)[watchSeq]
 }
 
-func (f *Follower) startStep(lane rules.LaneID, watchSeq uint64, t *turn, grant actions.Grant, request proposal.Request) {
+func (f *proposalFollower) startStep(lane rules.LaneID, watchSeq uint64, t *proposalTurn, grant actions.Grant, request proposal.Request) {
 	t.isRunning, t.withdraw = true, request.Withdraw
 	f.runningCount++
 	f.Loop.Go(func() {
-		ctx, cancel := context.WithTimeout(f.Loop.Ctx, stepTimeout)
+		ctx, cancel := context.WithTimeout(f.Loop.Ctx, proposalStepTimeout)
 		defer cancel()
 		report := watcher.ProposalReport{WatchSeq: watchSeq}
 		if err := f.ConfirmLease(ctx); err != nil {
@@ -105,12 +106,12 @@ func (f *Follower) startStep(lane rules.LaneID, watchSeq uint64, t *turn, grant 
 	})
 }
 
-func (f *Follower) endStep(ctx context.Context, lane rules.LaneID, t *turn, report watcher.ProposalReport) {
+func (f *proposalFollower) endStep(ctx context.Context, lane rules.LaneID, t *proposalTurn, report watcher.ProposalReport) {
 	f.runningCount--
 	t.isRunning, t.endedAt = false, f.Loop.Now()
 	if t.failureCount++; report.Err == nil {
 		t.failureCount = 0
-	} else if t.failureCount <= quietFailures && t.withdraw == "" && actions.ClassifyError(report.Err) != actions.ErrorClassPermanent {
+	} else if t.failureCount <= quietProposalFailures && t.withdraw == "" && actions.ClassifyError(report.Err) != actions.ErrorClassPermanent {
 		f.Loop.Log.Warn("a step in Git failed; retrying", "lane", lane.String(), "watch", report.WatchSeq, "err", report.Err)
 		return
 	}

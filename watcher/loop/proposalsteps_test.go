@@ -1,4 +1,4 @@
-package proposals_test
+package loop
 
 import (
 	"context"
@@ -13,16 +13,15 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/jobtest"
-	"github.com/bakewatch/bakewatch/watcher/loop/internal/proposals"
 )
 
-type runner struct {
+type proposalRunner struct {
 	calls atomic.Int64
 	err   error
 	last  atomic.Pointer[proposal.Request]
 }
 
-func (r *runner) AdvanceProposal(_ context.Context, _ actions.Grant, request proposal.Request) (proposal.Status, error) {
+func (r *proposalRunner) AdvanceProposal(_ context.Context, _ actions.Grant, request proposal.Request) (proposal.Status, error) {
 	r.calls.Add(1)
 	r.last.Store(&request)
 	return request.Last, r.err
@@ -41,8 +40,8 @@ func TestStepsOfTenSeconds(t *testing.T) {
 		"nothing is written without the lease":   {leaseErr: errors.New("lost"), reports: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b, r := jobtest.New(t.Context()), &runner{err: c.stepErr}
-			f := proposals.Follower{
+			b, r := jobtest.New(t.Context()), &proposalRunner{err: c.stepErr}
+			f := proposalFollower{
 				Loop: b.Loop, Apply: b.Apply, Runner: r, ConfirmLease: func(context.Context) error { return c.leaseErr },
 				Guards:            func(string) watcher.ActiveSafetyGuards { return watcher.ActiveSafetyGuards{} },
 				PlanForDeployment: func(rules.Deployment) *rules.Plan { return nil },
@@ -65,8 +64,8 @@ func TestStepsOfTenSeconds(t *testing.T) {
 
 func TestPullRequestIsNotMergedWhileAnyOfItsPartsIsDisarmed(t *testing.T) {
 	t.Parallel()
-	b, r := jobtest.New(t.Context()), &runner{}
-	f := proposals.Follower{
+	b, r := jobtest.New(t.Context()), &proposalRunner{}
+	f := proposalFollower{
 		Loop: b.Loop, Apply: b.Apply, Runner: r, ConfirmLease: func(context.Context) error { return nil },
 		Guards: func(service string) watcher.ActiveSafetyGuards {
 			return watcher.ActiveSafetyGuards{DisarmedReason: map[string]string{"worker": "migration"}[service]}

@@ -1,5 +1,4 @@
-// Package profiling serves Go's profiles. They need no login and cost CPU, so they get a loopback address of their own.
-package profiling
+package daemon
 
 import (
 	"context"
@@ -11,25 +10,27 @@ import (
 	"time"
 )
 
-const readHeaderTimeout = 10 * time.Second
+// This file serves Go's profiles. They need no login and cost CPU, so they get a loopback address of their own.
 
-// Server serves /debug/pprof/ until it is closed.
-type Server struct {
+const profilingHeaderTimeout = 10 * time.Second
+
+// profilingServer serves /debug/pprof/ until it is closed.
+type profilingServer struct {
 	Address string // with the port that it got
 
 	http    *http.Server
 	stopped chan struct{}
 }
 
-// Start listens on the address, which the config has checked.
-func Start(ctx context.Context, address string) (*Server, error) {
+// startProfilingServer listens on the address, which the config has checked.
+func startProfilingServer(ctx context.Context, address string) (*profilingServer, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("pprof_listen in [http]: %w", err)
 	}
-	s := &Server{
+	s := &profilingServer{
 		Address: listener.Addr().String(),
-		http:    &http.Server{Handler: requireLocalHost(newRoutes()), ReadHeaderTimeout: readHeaderTimeout},
+		http:    &http.Server{Handler: requireLocalHost(newProfilingRoutes()), ReadHeaderTimeout: profilingHeaderTimeout},
 		stopped: make(chan struct{}),
 	}
 	go func() {
@@ -40,12 +41,12 @@ func Start(ctx context.Context, address string) (*Server, error) {
 }
 
 // Close also ends the profiles that are being taken.
-func (s *Server) Close() {
+func (s *profilingServer) Close() {
 	_ = s.http.Close()
 	<-s.stopped
 }
 
-func newRoutes() http.Handler {
+func newProfilingRoutes() http.Handler {
 	routes := http.NewServeMux()
 	routes.HandleFunc("/debug/pprof/", pprof.Index)
 	routes.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)

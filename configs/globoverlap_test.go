@@ -1,4 +1,4 @@
-package glob
+package configs
 
 import (
 	"testing"
@@ -14,7 +14,7 @@ func TestCommonNameIsFoundExactlyIfThereIsOne(t *testing.T) {
 		isCommon := func(name string) bool {
 			return doublestar.MatchUnvalidated(a, name) && doublestar.MatchUnvalidated(b, name)
 		}
-		found := FindCommonName(a, b)
+		found := findCommonName(a, b)
 		if found != "" && !isCommon(found) {
 			t.Fatalf("%q doesn't match both", found)
 		}

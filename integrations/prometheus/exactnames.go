@@ -1,6 +1,4 @@
-// Package exactnames rewrites PromQL for servers on which each selector must name one metric. It never changes what
-// a query measures: what has no equivalent stays as it is, for the server to refuse.
-package exactnames
+package prometheus
 
 import (
 	"cmp"
@@ -13,13 +11,16 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-const maxMetrics = 200
+// This file rewrites PromQL for servers on which each selector must name one metric. It never changes what
+// a query measures: what has no equivalent stays as it is, for the server to refuse.
 
-// ErrTooMany means that the rewritten query would be too large.
-var ErrTooMany = fmt.Errorf("this server needs exact metric names, and the query matches more than %d; name fewer metrics", maxMetrics)
+const maxExactNames = 200
 
-// Rewrite replaces each pattern for metric names with the union of the metrics that match.
-func Rewrite(query string, listMetrics func() ([]string, error)) (string, error) {
+// errTooManyNames means that the rewritten query would be too large.
+var errTooManyNames = fmt.Errorf("this server needs exact metric names, and the query matches more than %d; name fewer metrics", maxExactNames)
+
+// rewriteWithExactNames replaces each pattern for metric names with the union of the metrics that match.
+func rewriteWithExactNames(query string, listMetrics func() ([]string, error)) (string, error) {
 	for count := 0; ; {
 		selector, operand := findPattern(query)
 		if selector == nil {
@@ -35,8 +36,8 @@ func Rewrite(query string, listMetrics func() ([]string, error)) (string, error)
 		if len(names) == 0 {
 			names = []string{"bakewatch_no_such_metric"}
 		}
-		if count += len(names); count > maxMetrics {
-			return "", ErrTooMany
+		if count += len(names); count > maxExactNames {
+			return "", errTooManyNames
 		}
 		others := slices.DeleteFunc(selector.LabelMatchers, isForName)
 		for i, name := range names { // "or" ignores names, so a temporary label keeps the metrics apart

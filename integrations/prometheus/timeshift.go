@@ -1,6 +1,4 @@
-// Package timeshift rewrites a query so that it gives the same results at later instants. Then a range can start on a
-// multiple of its step, which query frontends would otherwise round it to.
-package timeshift
+package prometheus
 
 import (
 	"strings"
@@ -9,14 +7,17 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 )
 
-// Delay returns a query whose result at t+by is that of query at t, or false if it knows none. by is whole milliseconds.
-func Delay(query string, by time.Duration) (string, bool) {
+// This file rewrites a query so that it gives the same results at later instants. Then a range can start on a
+// multiple of its step, which query frontends would otherwise round it to.
+
+// delayQuery returns a query whose result at t+by is that of query at t, or false if it knows none. by is whole milliseconds.
+func delayQuery(query string, by time.Duration) (string, bool) {
 	expr, err := parser.NewParser(parser.Options{}).ParseExpr(query)
 	if err != nil || !canDelay(expr) {
 		return "", false
 	}
 	// The parser refuses this character unless it is escaped.
-	return strings.ReplaceAll(delay(expr, by).String(), "\ufffd", `\ufffd`), true
+	return strings.ReplaceAll(delayExpr(expr, by).String(), "\ufffd", `\ufffd`), true
 }
 
 // canDelay is false for computed offsets, and for @, which servers combine with offsets in different ways.
@@ -35,22 +36,22 @@ func canDelay(node parser.Node) bool {
 	return true
 }
 
-func delay(expr parser.Expr, by time.Duration) parser.Expr {
+func delayExpr(expr parser.Expr, by time.Duration) parser.Expr {
 	switch e := expr.(type) {
 	case *parser.VectorSelector:
 		e.OriginalOffset += by
 	case *parser.SubqueryExpr:
 		e.OriginalOffset += by // its inner instants stay where they were
 	case *parser.MatrixSelector:
-		e.VectorSelector = delay(e.VectorSelector, by)
+		e.VectorSelector = delayExpr(e.VectorSelector, by)
 	case *parser.ParenExpr:
-		e.Expr = delay(e.Expr, by)
+		e.Expr = delayExpr(e.Expr, by)
 	case *parser.UnaryExpr:
-		e.Expr = delay(e.Expr, by)
+		e.Expr = delayExpr(e.Expr, by)
 	case *parser.BinaryExpr:
-		e.LHS, e.RHS = delay(e.LHS, by), delay(e.RHS, by)
+		e.LHS, e.RHS = delayExpr(e.LHS, by), delayExpr(e.RHS, by)
 	case *parser.AggregateExpr:
-		e.Expr, e.Param = delay(e.Expr, by), delay(e.Param, by)
+		e.Expr, e.Param = delayExpr(e.Expr, by), delayExpr(e.Param, by)
 	case *parser.Call:
 		return delayCall(e, by)
 	}
@@ -60,7 +61,7 @@ func delay(expr parser.Expr, by time.Duration) parser.Expr {
 // delayCall corrects the functions that read the time of the evaluation.
 func delayCall(call *parser.Call, by time.Duration) parser.Expr {
 	for i, arg := range call.Args {
-		call.Args[i] = delay(arg, by)
+		call.Args[i] = delayExpr(arg, by)
 	}
 	switch call.Func.Name {
 	case "time":

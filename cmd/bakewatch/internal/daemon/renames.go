@@ -1,6 +1,4 @@
-// Package renames lets what protects a service follow it to a new name. It finds the renames, and the switch and the
-// lanes do the copying. Start at Keeper.Update.
-package renames
+package daemon
 
 import (
 	"context"
@@ -20,8 +18,11 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
-// Keeper runs on the active replica. It is safe for concurrent use.
-type Keeper struct {
+// This file lets what protects a service follow it to a new name. It finds the renames, and the switch and the
+// lanes do the copying.
+
+// renameKeeper runs on the active replica. It is safe for concurrent use.
+type renameKeeper struct {
 	Settings *settings.Current
 	Owner    *loop.Owner
 	Switch   *arming.Switch
@@ -38,7 +39,7 @@ type Keeper struct {
 }
 
 // Run updates every second, until ctx ends.
-func (k *Keeper) Run(ctx context.Context) error {
+func (k *renameKeeper) Run(ctx context.Context) error {
 	for ticks, hasFailed := time.Tick(time.Second), false; ; {
 		select {
 		case <-ctx.Done():
@@ -54,7 +55,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 }
 
 // Update returns once all is copied that the former names know now.
-func (k *Keeper) Update(ctx context.Context) error {
+func (k *renameKeeper) Update(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if config := k.Settings.Load(); config != k.indexed {
@@ -87,7 +88,7 @@ func (k *Keeper) Update(ctx context.Context) error {
 }
 
 // copyDisarms also serves a service that was never deployed, and so has no lane.
-func (k *Keeper) copyDisarms(ctx context.Context, newNames map[string]string) error {
+func (k *renameKeeper) copyDisarms(ctx context.Context, newNames map[string]string) error {
 	var errs []error
 	for _, service := range slices.Sorted(maps.Keys(k.Switch.DisarmReasonsByService())) {
 		to := newNames[service]
@@ -102,7 +103,7 @@ func (k *Keeper) copyDisarms(ctx context.Context, newNames map[string]string) er
 }
 
 // findRename returns the zero value for a lane that has none.
-func (k *Keeper) findRename(ctx context.Context, lane *watcher.Lane, moves map[rules.LaneID]rules.LaneID) (rename.Rename, error) {
+func (k *renameKeeper) findRename(ctx context.Context, lane *watcher.Lane, moves map[rules.LaneID]rules.LaneID) (rename.Rename, error) {
 	if to, hasMoved := moves[lane.ID]; hasMoved {
 		return rename.Rename{From: lane.ID, To: to, KeepsTargets: true}, nil
 	}
@@ -117,7 +118,7 @@ func (k *Keeper) findRename(ctx context.Context, lane *watcher.Lane, moves map[r
 }
 
 // findOwner returns that of the lane's last watch, or "".
-func (k *Keeper) findOwner(ctx context.Context, lane *watcher.Lane) (string, error) {
+func (k *renameKeeper) findOwner(ctx context.Context, lane *watcher.Lane) (string, error) {
 	past := lane.Ledger.PastWatches
 	switch {
 	case lane.OpenWatch != nil:

@@ -1,4 +1,4 @@
-package looks
+package loop
 
 import (
 	"fmt"
@@ -37,7 +37,7 @@ func TestManyDueLooksAreTakenOneAtATimeWithRests(t *testing.T) {
 	for i := range 10_000 {
 		b.Lanes.Get(rules.LaneID{Service: fmt.Sprint("shop", i)}).Lane = &lane
 	}
-	k := &Looker{Loop: b.Loop, Queries: b.Queries, Apply: b.Apply, BuildRules: jobtest.Build, PlanForDeployment: func(rules.Deployment) *rules.Plan { return watchertest.NewPlan() }}
+	k := &looker{Loop: b.Loop, Queries: b.Queries, Apply: b.Apply, BuildRules: jobtest.Build, PlanForDeployment: func(rules.Deployment) *rules.Plan { return watchertest.NewPlan() }}
 	b.Now = b.Now.Add(13 * time.Hour)
 	for range 30 {
 		for _, h := range b.Lanes.All {

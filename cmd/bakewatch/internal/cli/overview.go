@@ -1,5 +1,4 @@
-// Package overview puts what init, check and replay have found at the top of one report. It judges nothing itself.
-package overview
+package cli
 
 import (
 	"fmt"
@@ -14,8 +13,10 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
 
-// Findings are what a replay's report doesn't have.
-type Findings struct {
+// This file puts what init, check and replay have found at the top of one report. It judges nothing itself.
+
+// overview has what a replay's report doesn't have.
+type overview struct {
 	Plans     []scaffold.Result
 	Checks    []livecheck.LocatedFinding
 	Notes     []string
@@ -25,7 +26,7 @@ type Findings struct {
 }
 
 // AddTo returns the report with an overview, which takes over its notes. A short history shortens its period.
-func (f Findings) AddTo(r backtest.Report) backtest.Report {
+func (f overview) AddTo(r backtest.Report) backtest.Report {
 	problems, hints := f.describeChecks()
 	unseen := slices.Concat(f.Notes, problems, r.Notes, hints, f.describePlans())
 	if f.DataStart.Sub(r.Period.From) > r.Period.To.Sub(r.Period.From)/10 {
@@ -60,8 +61,8 @@ func describeDeployments(r backtest.Report, grade backtest.Grade) backtest.Secti
 }
 
 // describeChecks leaves out the notes that have nothing to mend.
-func (f Findings) describeChecks() (problems, hints []string) {
-	var serious, notes groups
+func (f overview) describeChecks() (problems, hints []string) {
+	var serious, notes textGroups
 	for _, c := range f.Checks {
 		if text := strings.TrimSuffix(c.Message+"; "+c.Hint, "; "); c.Level != livecheck.LevelNote {
 			serious.add(fmt.Sprintf("%s:%d", c.File, c.Line), text)
@@ -75,8 +76,8 @@ func (f Findings) describeChecks() (problems, hints []string) {
 // leadingMetricPattern matches what would repeat a note for each instrumentation.
 var leadingMetricPattern = regexp.MustCompile(`^\S+ has no `)
 
-func (f Findings) describePlans() []string {
-	var g groups
+func (f overview) describePlans() []string {
+	var g textGroups
 	for _, p := range f.Plans {
 		switch details := strings.Join(p.Details, "; "); p.Status {
 		case scaffold.StatusSkipped, scaffold.StatusNoPlan:
@@ -89,23 +90,23 @@ func (f Findings) describePlans() []string {
 	return g.describe()
 }
 
-// groups says each text once, however many services it is about.
-type groups []group
+// textGroups says each text once, however many services it is about.
+type textGroups []textGroup
 
-type group struct {
+type textGroup struct {
 	text     string
 	subjects []string
 }
 
-func (g *groups) add(subject, text string) {
-	if i := slices.IndexFunc(*g, func(o group) bool { return o.text == text }); i < 0 {
-		*g = append(*g, group{text, []string{subject}})
+func (g *textGroups) add(subject, text string) {
+	if i := slices.IndexFunc(*g, func(o textGroup) bool { return o.text == text }); i < 0 {
+		*g = append(*g, textGroup{text, []string{subject}})
 	} else if same := &(*g)[i]; !slices.Contains(same.subjects, subject) {
 		same.subjects = append(same.subjects, subject)
 	}
 }
 
-func (g *groups) describe() (lines []string) {
+func (g *textGroups) describe() (lines []string) {
 	const maxNamed = 5
 	for _, o := range *g {
 		if more := len(o.subjects) - maxNamed; more > 1 {

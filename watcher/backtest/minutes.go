@@ -1,7 +1,4 @@
-// Package minutes holds what a whole service did in each minute of the past, and measures trouble in it. It is pure.
-//
-// Start reading at Series.
-package minutes
+package backtest
 
 import (
 	"math"
@@ -12,37 +9,39 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// Totals are the failed ones, or the seconds, of Count requests.
-type Totals struct {
+// This file holds what a whole service did in each minute of the past, and measures trouble in it.
+
+// minuteTotals are the failed ones, or the seconds, of Count requests.
+type minuteTotals struct {
 	Sum, Count float64
 	// Known counts the minutes that have data, and Missing the others.
 	Known, Missing int
 }
 
 // Level is the failed share or the mean duration. Without requests, it is NaN.
-func (t Totals) Level() float64 {
+func (t minuteTotals) Level() float64 {
 	if t.Count <= 0 {
 		return math.NaN()
 	}
 	return t.Sum / t.Count
 }
 
-// Series has the minutes that follow From, which is a full minute.
-type Series struct {
+// minuteSeries has the minutes that follow From, which is a full minute.
+type minuteSeries struct {
 	From    time.Time
-	Minutes []Totals
+	Minutes []minuteTotals
 }
 
 // Between sums up the minutes that begin in a period.
-func (s Series) Between(from, to time.Time) (all Totals) {
+func (s minuteSeries) Between(from, to time.Time) (all minuteTotals) {
 	for i := s.indexFrom(from); i < s.indexFrom(to); i++ {
 		m := s.Minutes[i]
-		all = Totals{all.Sum + m.Sum, all.Count + m.Count, all.Known + m.Known, all.Missing + m.Missing}
+		all = minuteTotals{all.Sum + m.Sum, all.Count + m.Count, all.Known + m.Known, all.Missing + m.Missing}
 	}
 	return all
 }
 
-func (s Series) indexFrom(t time.Time) int {
+func (s minuteSeries) indexFrom(t time.Time) int {
 	return max(0, min(len(s.Minutes), int(math.Ceil(t.Sub(s.From).Minutes()))))
 }
 
@@ -51,7 +50,7 @@ const deviationsOfExcess = 4
 
 // FailuresAbove returns how many more requests failed than at the usual share, or 0 if chance explains them. The usual share is
 // itself only a sample.
-func (t Totals) FailuresAbove(usual Totals) float64 {
+func (t minuteTotals) FailuresAbove(usual minuteTotals) float64 {
 	expected := t.Count * usual.Level()
 	variance := t.Count * (t.Sum + usual.Sum) / (t.Count + usual.Count) * (1 + t.Count/usual.Count)
 	if excess := t.Sum - expected; excess > deviationsOfExcess*math.Sqrt(variance) {
@@ -62,7 +61,7 @@ func (t Totals) FailuresAbove(usual Totals) float64 {
 
 // EndOfTrouble returns when the level had left that of the trouble for the usual one, from an instant on. If it hasn't by the
 // limit, the instant didn't end the trouble, and is returned itself.
-func (s Series) EndOfTrouble(from, limit time.Time, trouble, usual float64) time.Time {
+func (s minuteSeries) EndOfTrouble(from, limit time.Time, trouble, usual float64) time.Time {
 	first := s.indexFrom(from)
 	after := course.Series{Minute: time.Minute}
 	for _, m := range s.Minutes[first:max(first, s.indexFrom(limit))] {
@@ -76,7 +75,7 @@ func (s Series) EndOfTrouble(from, limit time.Time, trouble, usual float64) time
 }
 
 // Curve has the levels of a period. Each point stands in the middle of its minutes.
-func (s Series) Curve(period rules.TimeRange) rules.Curve {
+func (s minuteSeries) Curve(period rules.TimeRange) rules.Curve {
 	width := period.To.Sub(period.From).Truncate(rules.MaxCurvePoints*time.Minute)/rules.MaxCurvePoints + time.Minute
 	from := period.From.Truncate(time.Minute)
 	var points []rules.CurvePoint

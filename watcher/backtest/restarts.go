@@ -1,8 +1,4 @@
-// Package restarts finds the releases of a service whose metrics name no version. A release replaces all processes
-// within the time of a rollout. Scaling and a crash leave some running.
-//
-// Start reading at History.Releases.
-package restarts
+package backtest
 
 import (
 	"encoding/json"
@@ -14,6 +10,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
+// This file finds the releases of a service whose metrics name no version. A release replaces all processes
+// within the time of a rollout. Scaling and a crash leave some running.
+
 const (
 	// maxDowntime is how long a process may be gone before its successor shows up. Restarts closer than that are one crash loop.
 	maxDowntime = 10 * time.Minute
@@ -21,9 +20,9 @@ const (
 	startJitter = 30
 )
 
-// NewQuery asks for a value of each instance that falls when it restarts: its negated start time, or else its requests.
+// newRestartQuery asks for a value of each instance that falls when it restarts: its negated start time, or else its requests.
 // It returns false unless the plan reads the service's own targets, because a proxy's restarts say nothing.
-func NewQuery(plan rules.Plan, environment string) (rules.Query, bool) {
+func newRestartQuery(plan rules.Plan, environment string) (rules.Query, bool) {
 	selection := rules.SeriesSelection{LabelMatchers: plan.SeriesSelection.LabelMatchers}
 	for _, spec := range plan.Rules {
 		var options struct{ Targets, Requests, Healthy, Unavailable string }
@@ -50,34 +49,34 @@ func NewQuery(plan rules.Plan, environment string) (rules.Query, bool) {
 	return rules.Query{}, false
 }
 
-// History is the processes of one service.
-type History struct {
+// restartHistory is the processes of one service.
+type restartHistory struct {
 	step      time.Duration
-	processes []*process // in the order of their start
-	latest    map[target]*process
+	processes []*targetProcess // in the order of their start
+	latest    map[restartTarget]*targetProcess
 }
 
-type target struct{ instance, pod string }
+type restartTarget struct{ instance, pod string }
 
-type process struct {
+type targetProcess struct {
 	from, to    time.Time // the first and the last instant with it
 	restartedAt time.Time
 	value       float64
 }
 
-// NewHistory is for instants that are step apart.
-func NewHistory(step time.Duration) *History {
-	return &History{step: step, latest: map[target]*process{}}
+// newRestartHistory is for instants that are step apart.
+func newRestartHistory(step time.Duration) *restartHistory {
+	return &restartHistory{step: step, latest: map[restartTarget]*targetProcess{}}
 }
 
 // Add takes the query's result at the next instant.
-func (h *History) Add(at time.Time, samples []rules.Sample) {
+func (h *restartHistory) Add(at time.Time, samples []rules.Sample) {
 	for _, s := range samples {
-		key := target{s.Labels["instance"], s.Labels["pod"]}
+		key := restartTarget{s.Labels["instance"], s.Labels["pod"]}
 		p := h.latest[key]
 		hasRestarted := p != nil && key.pod == "" && isRestart(p.value, s.Value) // within a pod, it is a crash
 		if p == nil || hasRestarted && at.Sub(p.restartedAt) > maxDowntime {
-			p = &process{from: at}
+			p = &targetProcess{from: at}
 			h.processes, h.latest[key] = append(h.processes, p), p
 		}
 		if p.to, p.value = at, s.Value; hasRestarted {
@@ -94,11 +93,11 @@ func isRestart(before, now float64) bool {
 }
 
 // Releases returns each rollout, from the last instant without a new process to the last with an old one.
-func (h *History) Releases(maxRollout time.Duration) (releases []rules.TimeRange) {
-	var running []*process
+func (h *restartHistory) Releases(maxRollout time.Duration) (releases []rules.TimeRange) {
+	var running []*targetProcess
 	var lastEnd time.Time
 	for _, p := range h.processes {
-		running = append(slices.DeleteFunc(running, func(o *process) bool { return p.from.Sub(o.to) > maxDowntime }), p)
+		running = append(slices.DeleteFunc(running, func(o *targetProcess) bool { return p.from.Sub(o.to) > maxDowntime }), p)
 		var end time.Time // of all earlier processes
 		for _, o := range running {
 			if o.from.Before(p.from) && o.to.After(end) {

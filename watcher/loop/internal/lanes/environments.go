@@ -1,6 +1,4 @@
-// Package elsewhere finds a service's lanes in all environments and partitions, and tells open watches when their
-// version is rolled back in another. It works only when a lane changes.
-package elsewhere
+package lanes
 
 import (
 	"cmp"
@@ -15,20 +13,23 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
-// retryPause keeps a journal that doesn't answer from holding up every tick.
-const retryPause = 10 * time.Second
+// This file finds a service's lanes in all environments and partitions, and tells open watches when their
+// version is rolled back in another. It works only when a lane changes.
 
-// Index has the lanes of all partitions. Lanes may be called at any time, and Put whenever the loop waits for it.
-type Index struct {
+// noticeRetryPause keeps a journal that doesn't answer from holding up every tick.
+const noticeRetryPause = 10 * time.Second
+
+// environmentIndex has the lanes of all partitions. Lanes may be called at any time, and Put whenever the loop waits for it.
+type environmentIndex struct {
 	mu         sync.Mutex
-	byID       map[rules.LaneID]*member
-	byKey      map[rules.LaneID][]*member // see standing.Keys
-	byWorkload map[rules.LaneID][]*member // see standing.SplitNamespace
-	due        []*member
+	byID       map[rules.LaneID]*environmentLane
+	byKey      map[rules.LaneID][]*environmentLane // see standing.Keys
+	byWorkload map[rules.LaneID][]*environmentLane // see standing.SplitNamespace
+	due        []*environmentLane
 	retryAt    time.Time
 }
 
-type member struct {
+type environmentLane struct {
 	lane     *watcher.Lane
 	revision string
 	watch    ownWatch // zero: this partition has none to tell
@@ -41,7 +42,7 @@ type ownWatch struct {
 }
 
 // Put records a lane as it is now.
-func (x *Index) Put(l *watcher.Lane, isOwn bool) {
+func (x *environmentIndex) Put(l *watcher.Lane, isOwn bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	m := x.byID[l.ID]
@@ -70,12 +71,12 @@ func (x *Index) Put(l *watcher.Lane, isOwn bool) {
 	}
 }
 
-func (x *Index) add(id rules.LaneID) *member {
+func (x *environmentIndex) add(id rules.LaneID) *environmentLane {
 	if x.byID == nil {
-		x.byID, x.byKey = map[rules.LaneID]*member{}, map[rules.LaneID][]*member{}
-		x.byWorkload = map[rules.LaneID][]*member{}
+		x.byID, x.byKey = map[rules.LaneID]*environmentLane{}, map[rules.LaneID][]*environmentLane{}
+		x.byWorkload = map[rules.LaneID][]*environmentLane{}
 	}
-	x.byID[id] = &member{}
+	x.byID[id] = &environmentLane{}
 	for _, key := range standing.Keys(id) {
 		x.byKey[key] = append(x.byKey[key], x.byID[id])
 	}
@@ -85,21 +86,21 @@ func (x *Index) add(id rules.LaneID) *member {
 	return x.byID[id]
 }
 
-func (x *Index) relatives(id rules.LaneID) (all []*member) {
+func (x *environmentIndex) relatives(id rules.LaneID) (all []*environmentLane) {
 	for _, key := range standing.Keys(id) {
 		all = append(all, x.byKey[key]...)
 	}
 	return all
 }
 
-func (x *Index) markDue(m *member) {
+func (x *environmentIndex) markDue(m *environmentLane) {
 	if m.watch.seq != 0 && !m.isDue {
 		m.isDue, x.due = true, append(x.due, m)
 	}
 }
 
 // Lanes returns the lane and its like in other environments, sorted. It is never nil.
-func (x *Index) Lanes(id rules.LaneID) []*watcher.Lane {
+func (x *environmentIndex) Lanes(id rules.LaneID) []*watcher.Lane {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	var lanes []*watcher.Lane
@@ -113,7 +114,7 @@ func (x *Index) Lanes(id rules.LaneID) []*watcher.Lane {
 }
 
 // Namesakes returns the lanes of the workload in those namespaces that Lanes leaves out. The image may be empty.
-func (x *Index) Namesakes(id rules.LaneID, image string) []*watcher.Lane {
+func (x *environmentIndex) Namesakes(id rules.LaneID, image string) []*watcher.Lane {
 	known := x.Lanes(id)
 	workload, _ := standing.SplitNamespace(id)
 	x.mu.Lock()
@@ -130,8 +131,8 @@ func (x *Index) Namesakes(id rules.LaneID, image string) []*watcher.Lane {
 }
 
 // Tell hands the news to a portion of the watches that may have some. Only the loop's goroutine may call it.
-func (x *Index) Tell(ctx context.Context, now time.Time, apply func(context.Context, rules.LaneID, watcher.LaneInput) error) {
-	if wait := x.retryAt.Sub(now); wait > 0 && wait <= retryPause { // else the clock was set back
+func (x *environmentIndex) Tell(ctx context.Context, now time.Time, apply func(context.Context, rules.LaneID, watcher.LaneInput) error) {
+	if wait := x.retryAt.Sub(now); wait > 0 && wait <= noticeRetryPause { // else the clock was set back
 		return
 	}
 	for range min(len(x.due), tasks.Portion) {
@@ -143,7 +144,7 @@ func (x *Index) Tell(ctx context.Context, now time.Time, apply func(context.Cont
 		}
 		if apply(ctx, m.lane.ID, watcher.LaneInput{Elsewhere: news}) != nil {
 			x.markDue(m)
-			x.retryAt = now.Add(retryPause)
+			x.retryAt = now.Add(noticeRetryPause)
 			return
 		}
 	}

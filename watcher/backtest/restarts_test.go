@@ -1,4 +1,4 @@
-package restarts
+package backtest
 
 import (
 	"fmt"
@@ -28,7 +28,7 @@ func findReleases(processes string, hasStartTimes bool) string {
 			instants[minute] = append(instants[minute], rules.Sample{Labels: map[string]string{"instance": instance, "pod": pod}, Value: value})
 		}
 	}
-	h := NewHistory(time.Minute)
+	h := newRestartHistory(time.Minute)
 	for minute, samples := range instants {
 		h.Add(start.Add(time.Duration(minute)*time.Minute), samples)
 	}

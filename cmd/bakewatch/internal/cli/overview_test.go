@@ -1,4 +1,4 @@
-package overview
+package cli
 
 import (
 	"slices"
@@ -11,7 +11,7 @@ import (
 )
 
 func TestProblemsComeFirstAndEachHintOnce(t *testing.T) {
-	f := Findings{Plans: []scaffold.Result{{Service: "db", Status: scaffold.StatusNoPlan, Details: []string{"it is down"}}, {Service: "a", Status: scaffold.StatusCreated}}}
+	f := overview{Plans: []scaffold.Result{{Service: "db", Status: scaffold.StatusNoPlan, Details: []string{"it is down"}}, {Service: "a", Status: scaffold.StatusCreated}}}
 	add := func(level livecheck.Level, service, message, hint string) {
 		c := livecheck.LocatedFinding{Level: level, Service: service, Problem: configs.Problem{Message: message, Hint: hint}}
 		c.File, c.Line = service+".toml", 3

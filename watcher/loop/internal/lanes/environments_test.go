@@ -1,4 +1,4 @@
-package elsewhere
+package lanes
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func TestAWatchHearsOfItsWorkloadInOtherNamespaces(t *testing.T) {
 		{"cart.shop-us", "production", "eu.example.com/blog/cart:2", ""},
 		{"worker.shop-us", "production", "shop/cart:2", ""},
 	} {
-		var x Index
+		var x environmentIndex
 		var got string
 		tell := func(_ context.Context, _ rules.LaneID, in watcher.LaneInput) error {
 			got += in.Elsewhere.Text

@@ -1,6 +1,4 @@
-// Package service serves requests as a NATS service that `nats micro` can find. Unlike the client's package micro,
-// whose protocol it speaks, it lets the caller guard every subscription, also those for discovery.
-package service
+package desk
 
 import (
 	"crypto/rand"
@@ -13,28 +11,31 @@ import (
 	"github.com/nats-io/nats.go/micro"
 )
 
-// Endpoint handles the requests on one subject, one after another.
-type Endpoint struct {
+// This file serves requests as a NATS service that `nats micro` can find. Unlike the client's package micro,
+// whose protocol it speaks, it lets the caller guard every subscription, also those for discovery.
+
+// microEndpoint handles the requests on one subject, one after another.
+type microEndpoint struct {
 	Name, Subject, QueueGroup string
 	Handle                    func(*nats.Msg) error // responds itself; the error is for the statistics
 }
 
-// Config describes a service.
-type Config struct {
+// microConfig describes a service.
+type microConfig struct {
 	Name, Version, Description string
-	Endpoints                  []Endpoint
+	Endpoints                  []microEndpoint
 	Guard                      func(nats.MsgHandler) nats.MsgHandler
 }
 
-// Service is a running service.
-type Service struct {
+// microService is a running service.
+type microService struct {
 	subscriptions []*nats.Subscription
 	statsMu       sync.Mutex
 }
 
-// Start subscribes to the endpoints and to discovery. Call Stop even if it fails.
-func Start(nc *nats.Conn, cfg Config) (*Service, error) {
-	s := &Service{}
+// startMicroService subscribes to the endpoints and to discovery. Call Stop even if it fails.
+func startMicroService(nc *nats.Conn, cfg microConfig) (*microService, error) {
+	s := &microService{}
 	var errs []error
 	subscribe := func(subject, queue string, handle nats.MsgHandler) {
 		subscription, err := nc.QueueSubscribe(subject, queue, cfg.Guard(handle))
@@ -60,7 +61,7 @@ func Start(nc *nats.Conn, cfg Config) (*Service, error) {
 	return s, errors.Join(errs...)
 }
 
-func respondWith[Reply micro.Ping | micro.Info | micro.Stats](s *Service, reply Reply) nats.MsgHandler {
+func respondWith[Reply micro.Ping | micro.Info | micro.Stats](s *microService, reply Reply) nats.MsgHandler {
 	return func(msg *nats.Msg) {
 		s.statsMu.Lock()
 		text, err := json.Marshal(reply)
@@ -71,7 +72,7 @@ func respondWith[Reply micro.Ping | micro.Info | micro.Stats](s *Service, reply 
 	}
 }
 
-func (s *Service) countRequests(e Endpoint, counts *micro.EndpointStats) nats.MsgHandler {
+func (s *microService) countRequests(e microEndpoint, counts *micro.EndpointStats) nats.MsgHandler {
 	return func(msg *nats.Msg) {
 		started := time.Now()
 		err := e.Handle(msg)
@@ -88,7 +89,7 @@ func (s *Service) countRequests(e Endpoint, counts *micro.EndpointStats) nats.Ms
 }
 
 // Stop ends the subscriptions. It doesn't wait for running requests.
-func (s *Service) Stop() error {
+func (s *microService) Stop() error {
 	var errs []error
 	for _, subscription := range s.subscriptions {
 		if err := subscription.Drain(); !errors.Is(err, nats.ErrConnectionClosed) && !errors.Is(err, nats.ErrBadSubscription) {
