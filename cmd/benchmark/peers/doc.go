@@ -7,7 +7,8 @@
 //
 // The documented settings are:
 //   - Argo Rollouts: at most 5% over 5 minutes. It stops at the fourth failure, or at the fifth try in a row without data.
-//   - Flagger: at most 1% in each minute. It stops at the fifth failure, and no traffic is a failure.
+//   - Flagger: at most 1% in each minute. It stops a minute after the fifth failure, and no traffic is a failure.
+//     It promotes at the fifth passed check, also with tuned settings.
 //   - Consecutive checks: over 1% in 5 minutes, for 10 minutes.
 //   - Mann-Whitney: every 5 minutes, with 98% confidence and a tolerance of ¼. Recordings compare with the half hour before.
 //     It also judges their mean duration, for which the other tools would need a written limit.

@@ -150,7 +150,7 @@ func newStartFuncNeedingUsualShare(start func(replay.DetectorStartInput, replay.
 // newFlaggerStartFunc checks the metrics whose usual share of bad events is known.
 func newFlaggerStartFunc(set ToolSetting) StartRunFunc {
 	return func(s replay.DetectorStartInput) replay.RunningDetector {
-		f := FlaggerAnalysis{FailedChecksToRollBack: set.FailureCountOrMinutes}
+		f := FlaggerAnalysis{FailedChecksToRollBack: set.FailureCountOrMinutes, PassedChecksToPromote: documentedFlaggerSteps}
 		for _, b := range s.PerMeasureBaselines {
 			f.MaxBadShareByMetric = append(f.MaxBadShareByMetric, b.UsualBadShare*set.LimitFactor)
 		}

@@ -40,11 +40,11 @@ func TestSeveralMetrics(t *testing.T) {
 		badPercent [][]int
 		want       int
 	}{
-		"flagger counts a check once if both metrics fail":      {NewDocumentedFlaggerAnalysis(2).StartRun(time.Minute), [][]int{{9, 9}, {9, 9}, {9, 9}, {9, 9}, {0, 0}}, 0},
-		"flagger adds up the failures of all metrics":           {NewDocumentedFlaggerAnalysis(2).StartRun(time.Minute), [][]int{{9, 0}, {0, 9}, {9, 0}, {0, 9}, {9, 0}}, 5},
+		"flagger counts a check once if both metrics fail":      {NewDocumentedFlaggerAnalysis(2).StartRun(time.Minute), [][]int{{9, 9}, {9, 9}, {9, 9}, {9, 9}, {0, 0}, {0, 0}}, 0},
+		"flagger adds up the failures of all metrics":           {NewDocumentedFlaggerAnalysis(2).StartRun(time.Minute), [][]int{{9, 0}, {0, 9}, {9, 0}, {0, 9}, {9, 0}, {0, 0}}, 6},
 		"argo counts the failures of each metric":               {ArgoRolloutsTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, one, one)), [][]int{{9, 0}, {0, 9}, {9, 0}, {0, 9}, {9, 0}}, 5},
 		"argo fails if one metric does":                         {ArgoRolloutsTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, one, one)), [][]int{{0, 9}, {0, 9}, {0, 9}}, 3},
-		"limits are multiples of the usual error rate":          {FlaggerTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, one)), [][]int{{2}, {2}, {2}, {3}, {3}}, 5},
+		"limits are multiples of the usual error rate":          {FlaggerTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, one)), [][]int{{2}, {2}, {2}, {3}, {3}, {3}}, 6},
 		"flagger skips a metric without a usual error rate":     {FlaggerTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, unknown, one)), [][]int{{9, 0}, {9, 0}, {9, 0}}, 0},
 		"consecutive checks of two metrics do not add up":       {SustainedThresholdTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, one, one)), [][]int{{9, 0}, {0, 9}, {9, 0}, {0, 9}}, 0},
 		"consecutive checks skip a metric without a usual rate": {SustainedThresholdTool.StartFuncForSetting(limits)(newTestDetectorInput(time.Minute, unknown, one)), [][]int{{9, 0}, {9, 0}, {9, 0}, {9, 0}}, 0},
@@ -114,8 +114,8 @@ func TestEveryToolIsTuned(t *testing.T) {
 func TestObservationsNeedNotDivideAMinute(t *testing.T) {
 	for _, c := range []struct {
 		step time.Duration
-		want int // observations until five checks have failed
-	}{{10 * time.Second, 30}, {25 * time.Second, 12}, {45 * time.Second, 7}, {90 * time.Second, 5}} {
+		want int // the last observation within a minute of the fifth failed check
+	}{{10 * time.Second, 36}, {25 * time.Second, 14}, {45 * time.Second, 8}, {90 * time.Second, 5}} {
 		run, alarm := NewDocumentedFlaggerAnalysis(1).StartRun(c.step), 0
 		for i := 1; alarm == 0 && i < 100; i++ {
 			if run.ObserveAndCheckAlarm([]replay.MeasureObservation{newTestObservation(9)}) {

@@ -17,12 +17,19 @@ type Peer struct {
 
 // Peers are compared with Settings.
 var Peers = []Peer{
-	{"flagger-like", newFlagger(documentedLimit, peers.NewDocumentedFlaggerAnalysis(0).FailedChecksToRollBack)},
-	{"flagger-like, fast", newFlagger(fastLimit, fastChecks)},
+	{"flagger-like", newFlagger(documentedLimit, documentedFlagger)},
+	{"flagger-like, whole bake", newBakingFlagger(documentedLimit, documentedFlagger)},
+	{"flagger-like, fast", newFlagger(fastLimit, fastFlagger)},
+	{"flagger-like, fast, whole bake", newBakingFlagger(fastLimit, fastFlagger)},
 	{"alert", newAlert(peers.DocumentedSustainedThresholdAlert)},
 	{"alert, fast", newAlert(peers.SustainedThresholdAlert{MaxBadShare: fastLimit, BadShareWindow: time.Minute, ForDuration: fastChecks * time.Minute})},
 	{"oracle", findFirstFailure},
 }
+
+var (
+	documentedFlagger = peers.NewDocumentedFlaggerAnalysis(0)
+	fastFlagger       = peers.FlaggerAnalysis{FailedChecksToRollBack: fastChecks, PassedChecksToPromote: fastIterations}
+)
 
 const (
 	// Flagger's tutorials allow 1% of errors, and 1% of requests above 500ms.
@@ -34,6 +41,8 @@ const (
 	// Fewer checks need a higher limit against noise. This one is still below the smallest fault.
 	fastChecks = 2
 	fastLimit  = 0.03
+	// Flagger's examples with a threshold of 2 have so many.
+	fastIterations = 10
 
 	defaultBake  = 30 * minute
 	peerInterval = scrapeInterval * time.Second
@@ -52,15 +61,26 @@ func findFirstFailure(s Scrapes) int {
 	return forever
 }
 
-func newFlagger(limit float64, failedChecks int) func(Scrapes) int {
+func newFlagger(limit float64, analysis peers.FlaggerAnalysis) func(Scrapes) int {
+	return func(s Scrapes) int { return s.runFlagger(limit, analysis) }
+}
+
+// newBakingFlagger has enough iterations to last until Bakewatch's bake ends. So it meets the same late faults and outages.
+func newBakingFlagger(limit float64, analysis peers.FlaggerAnalysis) func(Scrapes) int {
 	return func(s Scrapes) int {
-		thresholds := s.fitThresholds(limit)
-		analysis := peers.FlaggerAnalysis{FailedChecksToRollBack: failedChecks}
-		for _, th := range thresholds {
-			analysis.MaxBadShareByMetric = append(analysis.MaxBadShareByMetric, th.limit)
-		}
-		return s.findAlarm(analysis.StartRun(peerInterval), thresholds)
+		length := s.bakeEndsAt() - s.world.rollout.firstWorkAt
+		baking := analysis
+		baking.PassedChecksToPromote = (length + minute - 1) / minute
+		return s.runFlagger(limit, baking)
 	}
+}
+
+func (s Scrapes) runFlagger(limit float64, analysis peers.FlaggerAnalysis) int {
+	thresholds := s.fitThresholds(limit)
+	for _, th := range thresholds {
+		analysis.MaxBadShareByMetric = append(analysis.MaxBadShareByMetric, th.limit)
+	}
+	return s.findAlarm(analysis.StartRun(peerInterval), thresholds, s.world.endsAt()) // it stops by itself at the promotion
 }
 
 func newAlert(alert peers.SustainedThresholdAlert) func(Scrapes) int {
@@ -72,7 +92,7 @@ func newAlert(alert peers.SustainedThresholdAlert) func(Scrapes) int {
 			fitted.MaxBadShare = th.limit
 			runs = append(runs, fitted.StartRun(peerInterval))
 		}
-		return s.findAlarm(runs, thresholds)
+		return s.findAlarm(runs, thresholds, s.findLastEvaluation(thresholds))
 	}
 }
 
@@ -91,8 +111,8 @@ func (s Scrapes) fitThresholds(limit float64) []threshold {
 }
 
 // findAlarm begins when the first new instance serves, because Flagger waits for that.
-func (s Scrapes) findAlarm(detector replay.RunningDetector, thresholds []threshold) int {
-	for t := evaluationAfter(s.world.rollout.firstWorkAt); t <= s.world.endsAt() && !s.hasPassed(t, thresholds); t += scrapeInterval {
+func (s Scrapes) findAlarm(detector replay.RunningDetector, thresholds []threshold, until int) int {
+	for t := evaluationAfter(s.world.rollout.firstWorkAt); t <= until; t += scrapeInterval {
 		var observations []replay.MeasureObservation
 		for _, th := range thresholds {
 			observations = append(observations, replay.MeasureObservation{NewVersionCounts: s.increase(th.count, t, scrapeInterval)})
@@ -104,11 +124,21 @@ func (s Scrapes) findAlarm(detector replay.RunningDetector, thresholds []thresho
 	return forever
 }
 
-// hasPassed lets a breach extend the bake, as Bakewatch does. Otherwise a long `for` would miss late faults.
-func (s Scrapes) hasPassed(t int, thresholds []threshold) bool {
-	isBreached := func(th threshold) bool {
+func (s Scrapes) bakeEndsAt() int { return s.world.rollout.endsAt + defaultBake }
+
+// findLastEvaluation lets a breach extend the bake, as Bakewatch does. Otherwise a long `for` would miss late faults.
+func (s Scrapes) findLastEvaluation(thresholds []threshold) int {
+	for t := evaluationAfter(s.bakeEndsAt()); t <= s.world.endsAt(); t += scrapeInterval {
+		if !s.isBreached(t, thresholds) {
+			return t - scrapeInterval
+		}
+	}
+	return s.world.endsAt()
+}
+
+func (s Scrapes) isBreached(t int, thresholds []threshold) bool {
+	return slices.ContainsFunc(thresholds, func(th threshold) bool {
 		share, _ := s.increase(th.count, t, cleanTime).BadShare()
 		return share > th.limit
-	}
-	return t > s.world.rollout.endsAt+defaultBake && !slices.ContainsFunc(thresholds, isBreached)
+	})
 }

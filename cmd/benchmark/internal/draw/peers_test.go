@@ -28,10 +28,12 @@ func TestPeersRollBackAtKnownTimes(t *testing.T) {
 		change func(*Release)
 		want   []string // the time and the failed requests, in the order of Peers
 	}{
-		"20% fail from the start":           {withSteadyErrors, []string{"5m | 6000", "2m | 2400", "10m15s | 12300", "2m15s | 2700", "15s | 300"}},
-		"a breach extends the bake":         {withTroubleAfter(28*minute, trouble{failing: 1}), []string{"5m | 30000", "2m | 12000", "10m15s | 61500", "2m15s | 13500", "15s | 1500"}},
-		"only the oracle outlasts the bake": {withTroubleAfter(31*minute, trouble{failing: 1}), []string{never, never, never, never, "15s | 1500"}},
-		"the tools also check latency":      {withTroubleAfter(0, trouble{delay: 1}), []string{"5m | 0", "2m | 0", "10m15s | 0", "2m15s | 0"}},
+		"20% fail from the start":           {withSteadyErrors, []string{"6m | 7200", "6m | 7200", "3m | 3600", "3m | 3600", "10m15s | 12300", "2m15s | 2700", "15s | 300"}},
+		"flagger has promoted after 5m":     {withTroubleAfter(5*minute, trouble{failing: 1}), []string{never, "6m | 36000", "3m | 18000", "3m | 18000"}},
+		"the fast one has after 10m":        {withTroubleAfter(10*minute, trouble{failing: 1}), []string{never, "6m | 36000", never, "3m | 18000"}},
+		"a breach extends the bake":         {withTroubleAfter(29*minute, trouble{failing: 1}), []string{never, "6m | 36000", never, "3m | 18000", "10m15s | 61500", "2m15s | 13500", "15s | 1500"}},
+		"only the oracle outlasts the bake": {withTroubleAfter(30*minute+30, trouble{failing: 1}), []string{never, never, never, never, never, never, "15s | 1500"}},
+		"the tools also check latency":      {withTroubleAfter(0, trouble{delay: 1}), []string{"6m | 0", "6m | 0", "3m | 0", "3m | 0", "10m15s | 0", "2m15s | 0"}},
 	} {
 		r := newPlainRelease()
 		c.change(&r)
@@ -41,6 +43,15 @@ func TestPeersRollBackAtKnownTimes(t *testing.T) {
 				t.Errorf("want %s in %s", want, row)
 			}
 		}
+	}
+}
+
+func TestAFlaggerForTheWholeBakeAlsoCoversTheRollout(t *testing.T) {
+	r := newPlainRelease()
+	r.service.strategy, r.service.instances = rules.StrategyCanary, 4
+	withTroubleAfter(28*minute, trouble{failing: 1})(&r)
+	if at := newBakingFlagger(documentedLimit, documentedFlagger)(r.Scrape()); at == forever {
+		t.Error("it promotes before the bake ends")
 	}
 }
 
