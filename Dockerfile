@@ -44,6 +44,11 @@ VOLUME /var/lib/bakewatch
 ENV BAKEWATCH_STORE=/var/lib/bakewatch/nats
 USER 65532:65532
 
+# A program that can't start here fails the build. The exec form needs no shell.
+# For another platform, these run under the same emulation as the stages above.
+RUN ["/usr/bin/bakewatch", "--version"]
+RUN ["/usr/bin/helm", "version"]
+
 # Unready is not unhealthy: a restart would not bring a Prometheus back. The file says
 # where the daemon listens, and whether with TLS.
 HEALTHCHECK --interval=15s --timeout=5s --start-period=30s --retries=3 \

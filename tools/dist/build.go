@@ -41,12 +41,26 @@ func (r release) compilerEnv(goos, arch string) []string {
 	return append([]string{"GOOS=" + goos, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0", "GOWORK=off"}, r.buildEnv...)
 }
 
+// chooseLinkerFlags makes a Linux binary static even with cgo, which a trial release uses to save compiling.
+func (r release) chooseLinkerFlags(goos, arch string) (string, error) {
+	const strip = "-s -w"
+	cgo, err := output(r.compilerEnv(goos, arch), "go", "env", "CGO_ENABLED")
+	if goos == "linux" && cgo == "1" {
+		return strip + " -linkmode=external -extldflags=-static", err
+	}
+	return strip, err
+}
+
 // compile leaves out Go's own stamp of the commit, which changes with a checkout's tags and untracked files.
 func (r release) compile(goos, arch string) (string, error) {
 	const linked = module + "/internal/version.linked"
 	binary := filepath.Join(r.scratch, goos+"_"+arch)
-	_, err := output(r.compilerEnv(goos, arch), "go", "build", "-buildvcs=false", "-o", binary,
-		"-ldflags=-s -w -X "+linked+"Version="+r.version+" -X "+linked+"Revision="+r.revision, "./cmd/bakewatch")
+	flags, err := r.chooseLinkerFlags(goos, arch)
+	if err != nil {
+		return "", err
+	}
+	_, err = output(r.compilerEnv(goos, arch), "go", "build", "-buildvcs=false", "-o", binary,
+		"-ldflags="+flags+" -X "+linked+"Version="+r.version+" -X "+linked+"Revision="+r.revision, "./cmd/bakewatch")
 	return binary, err
 }
 

@@ -70,10 +70,17 @@ func (r release) newImage(b build) (v1.Image, error) {
 		},
 	})
 	helm, errHelm := r.buildHelm(b.arch)
-	archive, errArchive := newRootFS(b, helm).tar(r.time)
+	if errHelm != nil {
+		return nil, errHelm
+	}
+	files := newRootFS(b, helm)
+	if err := r.checkPrograms(files, b.arch); err != nil {
+		return nil, err
+	}
+	archive, errArchive := files.tar(r.time)
 	archive = compress(archive)
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive)), nil }, tarball.WithMediaType(types.OCILayer))
-	if err := errors.Join(errBase, errHelm, errArchive, err); err != nil {
+	if err := errors.Join(errBase, errArchive, err); err != nil {
 		return nil, err
 	}
 	return mutate.AppendLayers(base, layer)
