@@ -1,7 +1,7 @@
 # Add this to spec.analysis of a Canary, and set the version where you set the image's tag. After a no, Flagger waits
-# and asks again. Its load tester asks for it, because Flagger reads no token from a Secret and logs no reason.
+# and asks again. Flagger's load tester calls Bakewatch, because Flagger itself can't read a token from a Secret and logs no reason.
 # 1. Put the chart's read-token into the Secret bakewatch-gate in the load tester's namespace, under the key token.
-#    Whoever reaches the load tester can read it, so take no token with more rights.
+#    Anyone who can reach the load tester can read the token, so don't use one with more permissions.
 # 2. Add this to the load tester's values:
 #      env: [{name: BAKEWATCH_TOKEN, valueFrom: {secretKeyRef: {name: bakewatch-gate, key: token}}}]
 # 3. Add the load tester's namespace to the chart's value networkPolicy.namespaces.
