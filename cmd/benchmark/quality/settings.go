@@ -14,15 +14,15 @@ var tunedSettings = map[tuningKey]peers.ToolSetting{
 	{"argo rollouts", 100, 0.01}:        {LimitFactor: 5, FailureCountOrMinutes: 0},     // false alarms: 2
 	{"argo rollouts", 1000, 0.001}:      {LimitFactor: 5, FailureCountOrMinutes: 0},     // false alarms: 1
 	{"argo rollouts", 1000, 0.01}:       {LimitFactor: 4, FailureCountOrMinutes: 0},     // false alarms: 1
-	{"flagger", 0.1, 0.001}:             {LimitFactor: 50, FailureCountOrMinutes: 3},    // false alarms: 5
-	{"flagger", 0.1, 0.01}:              {LimitFactor: 15, FailureCountOrMinutes: 6},    // false alarms: 0
-	{"flagger", 1, 0.001}:               {LimitFactor: 10, FailureCountOrMinutes: 10},   // false alarms: 1
-	{"flagger", 1, 0.01}:                {LimitFactor: 4, FailureCountOrMinutes: 10},    // false alarms: 1
-	{"flagger", 10, 0.001}:              {LimitFactor: 4, FailureCountOrMinutes: 10},    // false alarms: 2
-	{"flagger", 10, 0.01}:               {LimitFactor: 5, FailureCountOrMinutes: 6},     // false alarms: 3
-	{"flagger", 100, 0.001}:             {LimitFactor: 5, FailureCountOrMinutes: 6},     // false alarms: 0
-	{"flagger", 100, 0.01}:              {LimitFactor: 5, FailureCountOrMinutes: 1},     // false alarms: 2
-	{"flagger", 1000, 0.001}:            {LimitFactor: 5, FailureCountOrMinutes: 1},     // false alarms: 1
+	{"flagger", 0.1, 0.001}:             {LimitFactor: 50, FailureCountOrMinutes: 2},    // false alarms: 0
+	{"flagger", 0.1, 0.01}:              {LimitFactor: 7, FailureCountOrMinutes: 4},     // false alarms: 0
+	{"flagger", 1, 0.001}:               {LimitFactor: 10, FailureCountOrMinutes: 4},    // false alarms: 4
+	{"flagger", 1, 0.01}:                {LimitFactor: 3, FailureCountOrMinutes: 6},     // false alarms: 5
+	{"flagger", 10, 0.001}:              {LimitFactor: 5, FailureCountOrMinutes: 4},     // false alarms: 3
+	{"flagger", 10, 0.01}:               {LimitFactor: 4, FailureCountOrMinutes: 4},     // false alarms: 2
+	{"flagger", 100, 0.001}:             {LimitFactor: 4, FailureCountOrMinutes: 4},     // false alarms: 4
+	{"flagger", 100, 0.01}:              {LimitFactor: 4, FailureCountOrMinutes: 1},     // false alarms: 2
+	{"flagger", 1000, 0.001}:            {LimitFactor: 4, FailureCountOrMinutes: 1},     // false alarms: 3
 	{"flagger", 1000, 0.01}:             {LimitFactor: 4, FailureCountOrMinutes: 1},     // false alarms: 1
 	{"consecutive checks", 0.1, 0.001}:  {LimitFactor: 50, FailureCountOrMinutes: 1},    // false alarms: 1
 	{"consecutive checks", 0.1, 0.01}:   {LimitFactor: 15, FailureCountOrMinutes: 2},    // false alarms: 2
