@@ -74,7 +74,7 @@ THIRDPARTY ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/thirdparty
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help version build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api vuln fmt
+.PHONY: help version build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -114,7 +114,7 @@ test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kuberne
 	tools/kubernetes/install '$(KUBERNETES)'
 	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch/internal/e2e ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts
 
-# Without DIST_ENV, it links what the tests have compiled. A static binary would compile everything again.
+# Without DIST_ENV, it links what the tests have compiled. Without cgo, it would compile everything again.
 # Likewise, the image gets the tests' Helm, if there is one.
 test-archive: ## Build a trial release for this Linux machine in dist/, and run the demo from its archive
 	$(MAKE) dist PLATFORMS="linux/$$($(GO) env GOARCH)" DIST_ENV= 'HELM=$$(wildcard $(KUBERNETES)/bin/helm)'
@@ -193,9 +193,12 @@ lint: ## Check format, vet, and lint, in all modules
 		(cd $$module && "$$linter" run --config '$(CURDIR)/.golangci.yml' --allow-parallel-runners --build-tags long,servers ./...); \
 	done
 
-api: ## Check that the released Go API still works
+api: ## Check that the released Go API still works, and that no package or exposed type is new
 	$(GO) -C tools test -vet=off ./apicheck
 	$(GO) -C tools run ./apicheck
+
+api-update: ## Add new packages and exposed internal types to the lists in tools/apicheck
+	$(GO) -C tools run ./apicheck -update
 
 vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached
 	@if reason="$$(curl --fail --silent --show-error --location --max-time 20 --output /dev/null '$(VULNDB)/index/db.json' 2>&1)"; then \

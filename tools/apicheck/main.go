@@ -1,4 +1,5 @@
-// Apicheck fails if apidiff finds an incompatible change since a release. Run it with make api.
+// Apicheck fails if apidiff finds an incompatible change since a release, or if the module has packages or exposes
+// internal types that its lists lack. Run it with make api.
 //
 // A release is recorded as declarations in Go. The command apidiff would need the compiler's
 // export data, whose format changes with Go's version.
@@ -7,6 +8,7 @@ package main
 import (
 	"compress/gzip"
 	"errors"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -38,13 +40,18 @@ func findChangedName(message string) string {
 }
 
 func main() {
-	if err := run(); err != nil {
+	shouldUpdate := flag.Bool("update", false, "write the lists of packages and exposed types")
+	flag.Parse()
+	if err := run(*shouldUpdate); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func run() error {
+func run(shouldUpdate bool) error {
+	if shouldUpdate {
+		return checkGrowth("..", true)
+	}
 	recordings, err := filepath.Glob("../testdata/released/*/api.txtar.gz")
 	if err != nil || len(recordings) == 0 {
 		return errors.New("no recorded release was found: run make api")
@@ -52,7 +59,7 @@ func run() error {
 	for _, recording := range recordings {
 		err = errors.Join(err, checkRelease(recording))
 	}
-	return err
+	return errors.Join(err, checkGrowth("..", false))
 }
 
 func checkRelease(recording string) error {

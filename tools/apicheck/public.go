@@ -2,6 +2,7 @@ package main
 
 import (
 	"go/types"
+	"slices"
 	"strings"
 )
 
@@ -67,4 +68,20 @@ func (p publicTypes) addNamed(t *types.Named) {
 	for method := range t.Methods() {
 		p.addIfExported(method)
 	}
+}
+
+// listInternal returns the module's internal types among them, as FOLDER.NAME.
+func (p publicTypes) listInternal(module string) []string {
+	var names []string
+	for object := range p {
+		if object.Pkg() == nil { // error
+			continue
+		}
+		folder, isOurs := strings.CutPrefix(object.Pkg().Path(), module)
+		if isOurs && isInternal(object.Pkg().Path()) {
+			names = append(names, folder+"."+object.Name())
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestGrowthFailsUntilItIsListed(t *testing.T) {
+	root := t.TempDir()
+	write := func(name, text string) {
+		t.Helper()
+		path := filepath.Join(root, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expectThenUpdate := func(want string) {
+		t.Helper()
+		if err := checkGrowth(root, false); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		for _, shouldUpdate := range []bool{true, false} {
+			if err := checkGrowth(root, shouldUpdate); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	write("go.mod", "module "+strings.TrimSuffix(module, "/"))
+	write(packageList.file, "")
+	write(exposedList.file, "")
+	t.Chdir(root)
+
+	write("internal/in/in.go", "package in; type Secret int")
+	expectThenUpdate("packages.txt lacks internal/in")
+
+	const api = `package api; import "` + module + `internal/in"; `
+	write("api/api.go", api+"type Open struct{ secret in.Secret }")
+	expectThenUpdate("packages.txt lacks api")
+	write("api/api.go", api+"type Open struct{ Secret in.Secret }")
+	expectThenUpdate("exposed.txt lacks internal/in.Secret")
+	write("api/api.go", "package api")
+	expectThenUpdate("has internal/in.Secret, which is gone")
+}
