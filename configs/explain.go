@@ -60,7 +60,7 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 		e.explainSeriesSelection(p.SeriesSelection)
 	}
 	if p.OwnSigns != "" {
-		e.writeLine("If the service's own counters of failures rise, chat is told.")
+		e.writeLine("If the service's own counters of failures rise, chat is notified.")
 	}
 	if p.TemplateName != "" {
 		e.writeLine("This includes what the plan takes from template %q.", p.TemplateName)

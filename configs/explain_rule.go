@@ -115,6 +115,6 @@ func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
 	case s.Origin == rules.OriginAdded:
 		e.writeLine("    The plan doesn't list it, so it never rolls back without people.")
 	case s.Kind == rules.KindWork && !s.IsRaised && s.Origin != rules.OriginShape:
-		e.writeLine("    It rolls back without people only with a second witness, such as instances that are down.")
+		e.writeLine("    It rolls back by itself only if a second signal confirms it, such as instances that are down.")
 	}
 }

@@ -89,6 +89,10 @@ func (c *ruleCheck) reportLiveVersions(key, label string, expr any) {
 			withHint("use a label with the version that you announce, or a join"))
 		return
 	}
+	if key == "findings" { // a scanner also knows images that don't run
+		c.report(newFinding(LevelNote, checkVersionsName, key, "%s tells versions apart. Scanned: %s", formatWord(label), formatWords(versions)))
+		return
+	}
 	c.report(newFinding(LevelNote, checkVersionsName, key, "%s tells versions apart. Live now: %s", formatWord(label), formatWords(versions)).
 		withGist("Live now: %s", formatWords(versions)))
 }
