@@ -74,7 +74,7 @@ THIRDPARTY ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/thirdparty
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help version build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
+.PHONY: help version build dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -97,6 +97,10 @@ dist-check: ## Try the release in dist/ on this Linux machine, without installin
 test: ## Run the everyday tests
 	$(GO) test ./...
 
+# Go's cache of results doesn't notice the variable in every package.
+test-repeats: ## Run the everyday tests with all their seeds and cases, as CI does
+	BAKEWATCH_TEST_REPEATS=1 $(GO) test -count 1 -timeout 20m ./...
+
 test-race: ## Run the tests of all packages that have goroutines under the race detector
 	$(TEST_RACE) $(SLOWEST) $(RACY_CORE) $(RACY)
 
@@ -104,7 +108,7 @@ test-race-core: ## The same for the daemon, its loop, NATS and queries
 	$(TEST_RACE) -skip '$(RACY_BULK)' $(RACY_CORE)
 
 test-released: api ## Check the released Go API and plan tests; make test checks the stores and names
-	tools/require-tests TestReleasedPlanTestsKeepTheirResults $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest
+	tools/require-tests 'TestReleasedPlanTestsKeepTheirResults TestOnlyTheHistorySaysWhatServed' $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest ./cmd/bakewatch/internal/repotest
 
 test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell a few stories, and try the proof of each guard
 	tools/require-tests 'TestScorecardIsAsRecorded TestRetellingsEndAsThePlainTelling' $(GO_LONG) ./cmd/benchmark/internal/draw
@@ -131,7 +135,7 @@ test-real: test-tools ## Run the long tests in real time: faults, kills, cluster
 	@$(TEST_LONG) $(ALONE)
 
 test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race and vuln
-	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test lint api vuln test-long test-race test-archive
+	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test-repeats lint api vuln test-long test-race test-archive
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs"
 	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

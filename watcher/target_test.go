@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
@@ -91,7 +92,7 @@ func TestTargetIsTheLastVersionThatWasWorking(t *testing.T) {
 			l.endRollback(actions.ResultDone)
 		}},
 	}
-	for seed := range uint64(20) {
+	for seed := range testsize.Seeds(uint64(20)) {
 		dice, want := rand.New(rand.NewPCG(seed, 0)), "0"
 		l := newLaneHarness(t, watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout))).deployAndPass(want)
 		for i := range 25 { // more than the ledger keeps

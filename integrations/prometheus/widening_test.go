@@ -20,6 +20,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -211,7 +212,7 @@ func spellOutService(q rules.Query) rules.Query {
 func TestWidenedAndSplitEqualsOneByOne(t *testing.T) {
 	seed := cmp.Or(*wideningSeed, rand.Uint64())
 	g := expressionGenerator{rand.New(rand.NewPCG(seed, 0))}
-	cases := *wideningCases
+	cases := testsize.Seeds(*wideningCases)
 	if testing.Short() {
 		cases /= 4
 	}

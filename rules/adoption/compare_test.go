@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/adoption"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"

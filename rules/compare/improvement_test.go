@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -28,7 +29,7 @@ func verdictAtBakeEnd(a rules.Evaluation) rules.Verdict {
 }
 
 func TestVersionMustReachRequiredImprovement(t *testing.T) {
-	for name, test := range map[string]struct {
+	for name, test := range testsize.Cases(map[string]struct {
 		factor     float64 // multiplies the usual errors
 		rate       float64 // requests per evaluation
 		want       rules.Verdict
@@ -40,7 +41,7 @@ func TestVersionMustReachRequiredImprovement(t *testing.T) {
 		"better by enough":       {0.4, 3000, rules.VerdictHealthy, " It must be 2x better, and is so far."},
 		"much better":            {0.1, 3000, rules.VerdictHealthy, " It must be 2x better, and is so far."},
 		"too little traffic":     {0.3, 3, rules.VerdictLowTraffic, " It must be 2x better. There are too few requests yet to tell."},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			for comparison, arms := range map[string]func(s *simulatedService) []counts{
 				" 1, same minutes: ": func(s *simulatedService) []counts { return []counts{s.drawCounts(test.factor), s.drawCounts(1)} },

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // exactAdoptionBaseline returns a baseline without uncertainty for a feature that this share of sessions uses.

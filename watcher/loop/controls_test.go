@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
@@ -279,7 +280,7 @@ func TestAnOutageOfManyServicesStartsFewControls(t *testing.T) {
 
 func TestNoControlOutlivesItsLimitWithoutAPage(t *testing.T) {
 	starts := 0
-	for seed := range uint64(60) {
+	for seed := range testsize.Seeds(uint64(60)) {
 		runControlTest(t, func(w *controlWorld) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			w.deployBad("checkout", "2")

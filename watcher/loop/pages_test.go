@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -152,7 +153,7 @@ func withoutWayBack(p *rules.Plan) { p.Rollbacks = nil }
 
 func TestOneCauseIsOnePageForEachOwner(t *testing.T) {
 	t.Parallel()
-	for name, w := range map[string]*pagesWorld{
+	for name, w := range testsize.Cases(map[string]*pagesWorld{
 		"questions":                   {power: rules.PowerAsk},
 		"countdowns":                  {power: rules.PowerVeto},
 		"rollbacks":                   {power: rules.PowerAuto},
@@ -161,7 +162,7 @@ func TestOneCauseIsOnePageForEachOwner(t *testing.T) {
 		"no way back":                 {power: rules.PowerAuto, change: withoutWayBack},
 		"questions without control":   {power: rules.PowerAuto, noControl: true},
 		"no way back without control": {power: rules.PowerAuto, noControl: true, change: withoutWayBack},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			if w.a, w.b = 25, 25; testing.Short() || name != "rollbacks" {
 				w.a, w.b = 3, 2

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -20,7 +21,7 @@ import (
 // rolls back.
 func TestRacingReplicasDecideAndRollBackAtMostOnce(t *testing.T) {
 	t.Parallel()
-	raceReplicas(t, 6)
+	raceReplicas(t, testsize.Seeds(6))
 }
 
 func raceReplicas(t *testing.T, seeds uint64) {
@@ -55,7 +56,7 @@ func raceReplicas(t *testing.T, seeds uint64) {
 func TestKilledProcessRollsBackAtMostOnce(t *testing.T) {
 	t.Parallel()
 	ends := map[watcher.WatchOutcome]int{}
-	for seed := range uint64(25) {
+	for seed := range testsize.Seeds(uint64(25)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))
 			w := &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}, reportsLiveVersion: random.IntN(2) == 0, isRollbackIdempotent: random.IntN(2) == 0}

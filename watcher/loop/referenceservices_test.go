@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -31,7 +32,7 @@ func (s *ownerHarness) deployBeforeSharedOutage() (mark string) {
 }
 
 func TestSharedOutageCausesNoRollbackWithAffectedReferenceService(t *testing.T) {
-	for name, test := range map[string]struct {
+	for name, test := range testsize.Cases(map[string]struct {
 		borrows []string
 		want    string
 	}{
@@ -39,7 +40,7 @@ func TestSharedOutageCausesNoRollbackWithAffectedReferenceService(t *testing.T) 
 		"one that is affected":    {[]string{"search"}, "opened passed"},
 		"one that isn't affected": {[]string{"quiet"}, "opened ruled decided intended done verified rolled-back"},
 		"two that are affected":   {[]string{"search", "mail"}, "opened passed"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			runTestWithReferenceServices(t, newSimulatedRequestCountSampler(simulateOutageBadPerThousand), newPlanWithReferenceServices(test.borrows...), func(s *ownerHarness) {
 				mark := s.deployBeforeSharedOutage()

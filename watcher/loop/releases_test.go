@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -243,7 +244,7 @@ func rollBackLargeRelease(t *testing.T, size int) {
 
 func TestReleasesFinishAfterCrashes(t *testing.T) {
 	t.Parallel()
-	simulateReleases(t, reduceIfShort(20))
+	simulateReleases(t, testsize.Seeds(reduceIfShort(20)))
 }
 
 // simulateReleases lets the journal fail after a few entries, again and again, and then restarts the daemon.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -171,7 +172,7 @@ func TestEvidenceRebuiltAfterRestartIsUnchanged(t *testing.T) {
 	since := func(at time.Time, from, to int) bool {
 		return at.After(begun.Add(time.Duration(from)*time.Minute)) && !at.After(begun.Add(time.Duration(to)*time.Minute))
 	}
-	for name, test := range map[string]struct {
+	for name, test := range testsize.Cases(map[string]struct {
 		plan *rules.Plan
 		bad  func(service string, at time.Time) float64
 	}{
@@ -190,7 +191,7 @@ func TestEvidenceRebuiltAfterRestartIsUnchanged(t *testing.T) {
 			}
 			return 10
 		}},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			play := func(restarts ...int) (said []string) {
 				runTestWithReferenceServices(t, newSimulatedRequestCountSampler(test.bad), test.plan, func(s *ownerHarness) {

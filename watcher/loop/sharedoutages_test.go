@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -330,7 +331,7 @@ func TestServiceThatStaysBadAfterSharedOutageIsJudgedAsUsual(t *testing.T) {
 // rolled back without people.
 func TestAtMostOneRollbackInRandomSharedOutages(t *testing.T) {
 	t.Parallel()
-	simulateRandomSharedOutages(t, reduceIfShort(8))
+	simulateRandomSharedOutages(t, testsize.Seeds(reduceIfShort(8)))
 }
 
 func simulateRandomSharedOutages(t *testing.T, count int) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
@@ -21,7 +22,7 @@ import (
 // journal without using the state machine.
 func TestEveryRollbackIsAuthorizedInRandomSimulation(t *testing.T) {
 	t.Parallel()
-	simulateAndAuditWatches(t, 100)
+	simulateAndAuditWatches(t, testsize.Seeds(100))
 }
 
 // reduceIfShort returns how often to repeat a random test. The race detector runs with -short, because it is slow.

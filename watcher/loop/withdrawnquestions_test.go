@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -182,7 +183,7 @@ func TestSharedOutageThatNoOneAnswersPagesForOneWatch(t *testing.T) {
 // a message works as long as its countdown runs.
 func TestNoCountdownOfAReleaseEndsWithoutAChanceToObject(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(60)
+	seeds := testsize.Seeds(uint64(60))
 	if testing.Short() {
 		seeds = 6 // the race detector is slow
 	}

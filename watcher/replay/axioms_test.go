@@ -9,6 +9,7 @@ import (
 	"time"
 
 	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -43,7 +44,7 @@ type randomDeployment struct {
 func checkRandomDeployments(t *testing.T, check func(t *testing.T, d randomDeployment)) {
 	t.Helper()
 	t.Parallel()
-	for seed := range uint64(deploymentsPerAxiom) {
+	for seed := range testsize.Seeds(uint64(deploymentsPerAxiom)) {
 		random := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // repeatable
 		d := randomDeployment{
 			random: random, evaluationInterval: []time.Duration{5 * time.Second, 15 * time.Second, time.Minute}[random.IntN(3)],

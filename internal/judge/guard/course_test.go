@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -33,7 +34,7 @@ func TestAnExcuseHoldsAtEveryEvaluation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for seed := range uint64(seeds) {
+			for seed := range testsize.Seeds(uint64(seeds)) {
 				w := drawWorld(seed, c.story)
 				w.pace = c.pace
 				w.hasLabel = w.hasLabel && name != "old instances" // or no rule would make the claim
@@ -68,7 +69,7 @@ func TestAFaultOfTheVersionIsSoonWithoutExcuse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for seed := range uint64(seeds) {
+			for seed := range testsize.Seeds(uint64(seeds)) {
 				w := drawWorld(seed, c.story)
 				w.pace = c.pace
 				var got []string

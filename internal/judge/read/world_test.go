@@ -55,7 +55,7 @@ type pod struct {
 
 func forEachSeed(t *testing.T, seeds uint64, try func(*testing.T, *rand.Rand)) {
 	t.Helper()
-	for seed := range testsize.Choose(seeds, 10*seeds) {
+	for seed := range testsize.Choose(testsize.Seeds(seeds), 10*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { try(t, rand.New(rand.NewPCG(seed, uint64(len(t.Name()))))) })
 	}
 }

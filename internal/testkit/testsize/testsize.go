@@ -1,4 +1,7 @@
-// Package testsize lets a long test be quick in CI, and thorough before a release (make test-full).
+// Package testsize lets a test be quick every day, and thorough in CI and before a release.
+//
+// By default, tests that repeat themselves run a part of their seeds and cases (repeats.go). They run all of them with
+// the build tag long, in make test-repeats and in CI. Before a release, make test-full adds more seeds (Choose).
 package testsize
 
 import "os"

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,7 @@ var shouldUpdateGeneratedFiles = flag.Bool("update", false, "write golden files"
 
 func TestMain(m *testing.M) {
 	os.Setenv(panics.FatalEnvVar, "1")
+	os.Setenv("GOGC", cmp.Or(os.Getenv("GOGC"), "100")) // or "run" would make all later tests collect garbage more often
 	testscript.Main(m, map[string]func(){"bakewatch": func() { os.Exit(Main()) }})
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
 
@@ -12,7 +13,7 @@ func TestReplayCallsOnlyTroubleThatEndsWithAReleaseACatch(t *testing.T) {
 	skipSlowReplay(t)
 	t.Parallel()
 	const usual = 0.002
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		versions []pastVersion
 		want     backtest.Grade
 	}{
@@ -23,7 +24,7 @@ func TestReplayCallsOnlyTroubleThatEndsWithAReleaseACatch(t *testing.T) {
 		"it outlasts the version": {[]pastVersion{{"1.1", 120, 160, 0.3}, {"1.2", 160, 172, 0.3}, {"1.2", 172, 220, usual}}, backtest.GradeFalseAlarm},
 		"it becomes the usual":    {[]pastVersion{{"1.1", 120, 1700, 0.05}, {"1.2", 1700, 1740, 0.05}}, backtest.GradeFalseAlarm},
 		"it ends just before":     {[]pastVersion{{"1.1", 120, 150, 0.3}, {"1.1", 150, 154, usual}, {"1.2", 154, 190, usual}}, backtest.GradeFalseAlarm},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			r := newReplayTest(t, "http://127.0.0.1:1")
 			got := r.replayAfterGoodHours(c.versions, c.versions[len(c.versions)-1].to)

@@ -31,6 +31,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/slack/slacktest"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -81,7 +82,7 @@ func playVoteCases(t *testing.T, newCases func([]testVoteTransport) []voteTestCa
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T, func([]testVoteTransport) []voteTestCase) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
 		t.Run(name, func(t *testing.T) {
-			for turn, turns := 0, 1; turn < turns; turn++ {
+			for turn, turns := 0, 1; turn < testsize.Seeds(turns); turn++ {
 				p := start(t, func(transports []testVoteTransport) (dealt []voteTestCase) {
 					all := newCases(transports)
 					turns = 1 + len(all)/maxCasesPerDaemon

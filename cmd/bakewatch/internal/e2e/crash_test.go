@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/internal/testkit"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
@@ -94,7 +95,7 @@ var (
 
 func TestRestartDuringARollback(t *testing.T) {
 	t.Parallel()
-	runCrashScenarios(t, "quick", []crashScenario{
+	runCrashScenarios(t, "quick", testsize.List([]crashScenario{
 		{plainFixtureOptions, "before decided 1", "", watcher.OutcomeRolledBack},
 		{votingLiveVersionFixtureOptions, "after decided 1", "", watcher.OutcomeRolledBack},
 		{idempotentLiveVersionFixtureOptions, "after intended 1", "", watcher.OutcomeRolledBack},
@@ -102,7 +103,7 @@ func TestRestartDuringARollback(t *testing.T) {
 		{liveVersionFixtureOptions, "", killAfterRollbackEffectFile, watcher.OutcomeRolledBack},
 		{idempotentFixtureOptions, "", killBeforeRollbackEffectFile, watcher.OutcomeRolledBack},
 		{plainFixtureOptions, "before done 1", "", watcher.OutcomeRollbackResultUnknown},
-	})
+	}))
 }
 
 // crashScenarioSlots limits how many scenarios of all tests run at a time.

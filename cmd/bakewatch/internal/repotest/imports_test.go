@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 )
 
 const modulePathPrefix = "github.com/bakewatch/bakewatch/"

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestDrawnReleasesAreJudgedRight(t *testing.T) { checkEach(t, find(0, 12, ""), checkNoMistake) }
@@ -20,7 +22,7 @@ func checkEach(t *testing.T, releases []Release, check func(*testing.T, Release)
 	if len(releases) == 0 {
 		t.Fatal("no release matches")
 	}
-	for _, r := range releases {
+	for _, r := range testsize.List(releases) {
 		t.Run(fmt.Sprint("seed=", r.seed), func(t *testing.T) {
 			t.Parallel()
 			check(t, r)

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 var (
@@ -42,7 +44,7 @@ func runScript(t *testing.T, plan, script string) {
 }
 
 func TestAcceptedAfterItsRollbackAVersionPassesAndIsUsual(t *testing.T) {
-	for name, h := range histogramShapes {
+	for name, h := range testsize.Cases(histogramShapes) {
 		t.Run(name, func(t *testing.T) {
 			slow := slowed(0.4, 0.4, 0.4)
 			runScript(t, "shop", h.rolledBack(slow)+"answer ana accept\nanswer ana accept refused\nexpect message \"can be deployed again\"\n"+
@@ -54,11 +56,11 @@ func TestAcceptedAfterItsRollbackAVersionPassesAndIsUsual(t *testing.T) {
 }
 
 func TestAcceptanceCoversNothingElse(t *testing.T) {
-	for name, c := range map[string]struct{ accepted, later []timedRoute }{
+	for name, c := range testsize.Cases(map[string]struct{ accepted, later []timedRoute }{
 		"above the ceiling":        {slowed(0.4, 0.4, 0.4), slowed(1, 1, 1)},
 		"a small route beside all": {slowed(0.4, 0.4, 0.4), slowed(0.4, 0.4, 3)},
 		"another route":            {slowed(0, 2, 0), slowed(0, 2, 1)},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			runScript(t, "shop", byRoute.rolledBack(c.accepted)+"answer ana accept\n"+byRoute.serve("1.1", 11, c.later)+"announce 1.1 by=ben\n"+goesBack+
 				"\nexpect message \"accepted only up to\" to=pager")
@@ -68,12 +70,12 @@ func TestAcceptanceCoversNothingElse(t *testing.T) {
 
 func TestAcceptingAnswersAQuestionAndCanBeTakenBack(t *testing.T) {
 	asked := byRoute.usualPast() + byRoute.serve("1.1", 20, slowed(0, 2, 0)) + "announce 1.1 %s\nadvance 5m\nexpect ruling ask\n"
-	for name, c := range map[string]struct{ by, rest string }{
+	for name, c := range testsize.Cases(map[string]struct{ by, rest string }{
 		"accepted":            {"by=ben", "answer ben accept refused\nanswer ana accept route=/pay up_to=5s\nadvance 6m\nexpect outcome passed"},
 		"after a keep":        {"by=ben", "answer ana keep\nanswer ana accept\nadvance 6m\nexpect outcome passed"},
 		"taken back":          {"by=ben", "answer ana accept\nadvance 1m\nexpect verdict latency healthy\nanswer ana unaccept\nadvance 1m\nexpect ruling ask"},
 		"an unknown deployer": {"", "answer ana accept\nadvance 1m\nexpect ruling ask\nexpect message \"ana voted to keep\"\nanswer ben accept\nadvance 5m\nexpect outcome passed"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) { runScript(t, "asking", fmt.Sprintf(asked, c.by)+c.rest) })
 	}
 }
@@ -81,12 +83,12 @@ func TestAcceptingAnswersAQuestionAndCanBeTakenBack(t *testing.T) {
 func TestLabelAcceptsOneVersionWhereThePlanAllowsIt(t *testing.T) {
 	const label = " by=ben label.accept=\"latency 600ms\"\n"
 	past, slow := byRoute.usualPast(), slowed(0.4, 0.4, 0.4)
-	for name, c := range map[string]struct{ plan, script string }{
+	for name, c := range testsize.Cases(map[string]struct{ plan, script string }{
 		"allowed":     {"accepting", byRoute.serve("1.1", 11, slow) + "announce 1.1" + label + passesQuietly},
 		"not allowed": {"shop", byRoute.serve("1.1", 11, slow) + "announce 1.1" + label + goesBack + "\nexpect message \"counts for nothing\""},
 		"left in place": {"accepting", byRoute.serve("1.1", 11, usualRoutes) + "announce 1.1" + label + passesQuietly + "\n" + byRoute.serve("1.2", 11, slow) +
 			"announce 1.2" + label + "advance 9m\nexpect rollback 1.1\nexpect message \"left in place from 1.1\""},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) { runScript(t, c.plan, past+c.script) })
 	}
 }

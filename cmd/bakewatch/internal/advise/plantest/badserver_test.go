@@ -14,6 +14,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
 	"github.com/bakewatch/bakewatch/internal/partial"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -127,7 +128,7 @@ const crashLoop = `load 15s from -3h
 func TestWhatCannotBeReadCausesNeitherARollbackNorAPass(t *testing.T) {
 	const refuses, throttles, hangs = rules.QueryInvalid, rules.QueryThrottled, rules.QueryTimedOut
 	healthy, worse, broken := replacedInPlace(0, 0), replacedInPlace(5, 0), replacedInPlace(99, 0)
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		reason        rules.QueryErrorReason
 		fault, series string
 		within        time.Duration // of a rollback; 0: nothing is decided
@@ -146,7 +147,7 @@ func TestWhatCannotBeReadCausesNeitherARollbackNorAPass(t *testing.T) {
 		"a total failure with refused days":          {refuses, "days", broken, 90 * time.Second},
 		"a total failure while buckets hang":         {hangs, "buckets", broken, 2 * time.Minute},
 		"a crash loop while days hang":               {hangs, "days", healthy + crashLoop, 4 * time.Minute},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			steps, want := fmt.Sprint("advance ", rules.Duration(c.within)), "rolled back"
@@ -170,7 +171,7 @@ func TestTotalFailureWithoutAnyPastAsks(t *testing.T) {
 }
 
 func TestRefusalsThatPassChangeNoOutcome(t *testing.T) {
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		reason      rules.QueryErrorReason
 		fault       string
 		from, until time.Duration
@@ -181,7 +182,7 @@ func TestRefusalsThatPassChangeNoOutcome(t *testing.T) {
 		"a limit that only the days meet":     {rules.QueryResultTooLarge, "days", 0, 2 * time.Minute, 0, "passed"},
 		"errors that blame the query":         {rules.QueryInvalid, "past", 0, time.Minute, 5, "rolled back"},
 		"an outage at the end of the bake":    {rules.QueryServerError, "everything", 5 * time.Minute, 7 * time.Minute, 0, "passed"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			fails := func(q string, from, now time.Duration) bool {
@@ -200,7 +201,7 @@ func TestPartialAnswersPageOnlyForFailuresThatTheyCount(t *testing.T) {
 	nothing := func(rules.Sample) bool { return false }
 	everything := func(rules.Sample) bool { return true }
 	successes := func(s rules.Sample) bool { return s.Labels["code"] == "200" }
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		percent int
 		from    time.Duration
 		lacks   func(rules.Sample) bool
@@ -212,7 +213,7 @@ func TestPartialAnswersPageOnlyForFailuresThatTheyCount(t *testing.T) {
 		"a few fail, and successes are lost": {2, 30 * time.Second, successes, isSilent},
 		"they are lost in the past too":      {2, 0, successes, isSilent},
 		"all series are lost":                {0, time.Minute, everything, isSilent},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			server := &badServer{lacks: c.lacks, fails: func(_ string, _, now time.Duration) bool { return now >= c.from }}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // probed is a target of the blackbox exporter. Its times are in minutes after the test begins.
@@ -54,7 +56,7 @@ type probedTimeline struct {
 func runProbed(t *testing.T, timelines map[string]probedTimeline) {
 	t.Helper()
 	runInParallel(t, false)
-	for name, line := range timelines {
+	for name, line := range testsize.Cases(timelines) {
 		loads := ""
 		for _, p := range line.probes {
 			loads += p.load()

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestComparedQueriesAreHeldToTheYardstick(t *testing.T) {
@@ -16,7 +18,7 @@ func TestComparedQueriesAreHeldToTheYardstick(t *testing.T) {
 	)
 	// hourly has one value in the first quarter of each of eight hours, and the usual one in the rest.
 	hourly := func(burst, usual int) string { return strings.Repeat(fmt.Sprintf("%dx14 %dx44 ", burst, usual), 8) }
-	for name, c := range map[string]struct{ keys, past, now, steps string }{
+	for name, c := range testsize.Cases(map[string]struct{ keys, past, now, steps string }{
 		"an ordinary rise":                 {higher, hourly(20, 10), "22", passesUnpaged},
 		"a larger rise":                    {higher, hourly(20, 10), "50", asks + `expect message "nothing rose by more than 100%"`},
 		"an ordinary fall":                 {lower, hourly(50, 100), "45", passesUnpaged},
@@ -39,7 +41,7 @@ func TestComparedQueriesAreHeldToTheYardstick(t *testing.T) {
 		"a short for":                      {critical + ", for = '1m'", "10x479", "20", "advance 3m\nexpect rollback 1.0"},
 		"a long for":                       {higher + ", for = '7m'", "10x479", "20", "advance 7m\nexpect ruling none\n" + asks},
 		"max is no matter of the ordinary": {higher + ", max = 15", hourly(20, 10), "20", "advance 3m\nexpect rollback 1.0"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			lagStory(c.keys, c.past, c.now, c.steps).run(t)

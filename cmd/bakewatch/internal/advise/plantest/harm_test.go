@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // timedRoute gets so many requests at each scrape, and all take as long.
@@ -63,7 +65,7 @@ const (
 
 // Axiom 10. Every other seed has a new route.
 func TestChangedMixOfRoutesCausesNoRollback(t *testing.T) {
-	for name, h := range histogramShapes {
+	for name, h := range testsize.Cases(histogramShapes) {
 		t.Run(name, func(t *testing.T) {
 			isNew := false
 			forSeeds(t, 2, "shop", func(r *rand.Rand) string {
@@ -87,7 +89,7 @@ func TestChangedMixOfRoutesCausesNoRollback(t *testing.T) {
 func TestSlowRouteHidesNoSlowdown(t *testing.T) {
 	usual := []timedRoute{{"/list", 110, 0.03}, {"/pay", 60, 0.04}, {"/export", 30, 0.7}}
 	slow := []timedRoute{{"/list", 110, 0.53}, {"/pay", 60, 0.54}, {"/export", 30, 1.2}}
-	for name, h := range histogramShapes {
+	for name, h := range testsize.Cases(histogramShapes) {
 		t.Run(name+", an old route", func(t *testing.T) {
 			forSeeds(t, 1, "shop", func(*rand.Rand) string { return h.release(usual, slow) + goesBack })
 		})
@@ -142,7 +144,7 @@ expect message to=pager`
 }
 
 func TestBrokenRouteOnlyAsksIfItAloneIsCalledLikeClockwork(t *testing.T) {
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		atRandom, likeClockwork float64
 		codeOfUsers             int
 		want                    string
@@ -150,7 +152,7 @@ func TestBrokenRouteOnlyAsksIfItAloneIsCalledLikeClockwork(t *testing.T) {
 		"a probe":        {0, 5, 200, "advance 9m\nexpect ruling ask\nexpect message \"like a health check\"\nexpect message to=pager"},
 		"users call it":  {5, 0, 200, goesBack},
 		"users fail too": {0, 5, 500, goesBack},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			forSeeds(t, 1, "shop", func(r *rand.Rand) string {
 				return fmt.Sprintf(`load 15s from -90m

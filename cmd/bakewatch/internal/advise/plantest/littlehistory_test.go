@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // loadVersion returns a version's series, which began some minutes ago. good and failed are for each scrape.
@@ -28,7 +30,7 @@ func TestLittleHistoryHoldsNoOneBack(t *testing.T) {
 		unjudged = passes + `expect message "wasn't judged. There is too little history" to=chat`
 		goesBack = "advance 5m\nexpect rollback 1.0\nexpect message to=pager"
 	)
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		minutes, good, failed int
 		want                  string
 	}{
@@ -39,7 +41,7 @@ func TestLittleHistoryHoldsNoOneBack(t *testing.T) {
 		"all fail":                     {3, 0, 150, goesBack},
 		"all of a few fail":            {10, 0, 3, goesBack},
 		"all fail, and maybe ever did": {0, 0, 150, "advance 3m\nexpect ruling ask\nexpect message to=pager"},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			forSeeds(t, 1, "shop", func(*rand.Rand) string {
 				return loadVersion("1.0", c.minutes, c.minutes, c.good+c.failed, 0) + loadVersion("1.1", 0, 12, c.good, c.failed) + "announce 1.1 by=eve\n" + c.want

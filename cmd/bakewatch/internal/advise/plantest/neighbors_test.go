@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // ailment is what a service suffers between two minutes, counted from the deployment of shop.
@@ -65,7 +66,7 @@ func isAskedAbout(after, reason string) string {
 // runNeighborStories lets no clock save shop. It depends on payments, and on db, which has no plan.
 func runNeighborStories(t *testing.T, stories map[string]neighborStory) {
 	t.Helper()
-	for name, story := range stories {
+	for name, story := range testsize.Cases(stories) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			folder, text := t.TempDir(), ""

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -87,7 +88,7 @@ func hourlyBursts(now int) string {
 
 func TestOwnSignsOnlyTellChat(t *testing.T) {
 	t.Parallel()
-	for name, story := range map[string]signStory{
+	for name, story := range testsize.Cases(map[string]signStory{
 		"writes fail":                    {series: failingWrites, steps: namesSign(`writes_total{result="error"} counts 120 a minute, up from 0`) + `expect message "Too little of its past"` + "\n" + `expect message "[[rule]]"`},
 		"a counter is new":               {series: sinceTenMinutes(`log_total{level="ERROR"} _x22 5+5x38`), steps: namesSign(`log_total{level="ERROR"} counts 10 a minute`)},
 		"a start is cold":                {series: sinceTenMinutes(`db_errors_total{} 0x20 50+50x4 250x35`), steps: namesNoSign},
@@ -102,7 +103,7 @@ func TestOwnSignsOnlyTellChat(t *testing.T) {
 		"a mesh counts requests":         {plan: "preset = 'istio'", series: failingWrites, steps: "advance 6m\nexpect message \"writes_total\""},
 		"they are another environment's": {plan: "select.match = { job = '$service', env = 'eu' }", series: failingWrites, steps: "advance 6m\nexpect no message \"writes_total\""},
 		"no rule counts requests":        {plan: "preset = ''\nrule = [{ kind = 'query', expr = 'sum(up)', min = 1 }]", series: failingWrites, steps: namesSign("writes_total")},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			story.run(t)
@@ -130,13 +131,13 @@ func TestOwnSignsAreNamedBesideABreach(t *testing.T) {
 
 func TestTheRuleOfAnOwnSignWorks(t *testing.T) {
 	t.Parallel()
-	for counter, rule := range map[string]string{
+	for counter, rule := range testsize.Cases(map[string]string{
 		`writes_total{result="error"}`:                      "own-writes",
 		`writes_total{exception="IOException"}`:             "own-writes",
 		`writes_total{result="it's \"$version\" failed\\"}`: "own-writes",
 		`mails_failed_total{}`:                              "own-mails-failed",
 		`{"mails.failed"}`:                                  "own-mails-failed",
-	} {
+	}) {
 		t.Run(counter, func(t *testing.T) {
 			t.Parallel()
 			bad := sinceTenMinutes(`writes_total{result="ok"} 0+100x20 2040+40x39`, counter+" _x21 60+60x39")

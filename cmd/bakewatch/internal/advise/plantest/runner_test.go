@@ -14,6 +14,7 @@ import (
 	logchannel "github.com/bakewatch/bakewatch/integrations/log"
 	"github.com/bakewatch/bakewatch/integrations/webhook"
 	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
@@ -41,6 +42,7 @@ func requireScriptPasses(tb testing.TB, daemonFile, path string) {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	script.Tests = testsize.List(script.Tests)
 	runAndCheckPages(tb, daemonFile, script)
 }
 

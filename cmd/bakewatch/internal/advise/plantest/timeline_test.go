@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // process is one instance from its start to its end, in minutes after the test begins.
@@ -100,7 +102,7 @@ type timeline struct {
 func runTimelines(t *testing.T, timelines map[string]timeline) {
 	t.Helper()
 	runInParallel(t, false)
-	for name, line := range timelines {
+	for name, line := range testsize.Cases(timelines) {
 		t.Run(name, func(t *testing.T) { line.run(t, "") })
 	}
 }

@@ -11,15 +11,16 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 func TestHostileLabelValuesStayValues(t *testing.T) {
 	f := newInitFixture(t)
-	hostile := []string{
+	hostile := testsize.List([]string{
 		"../../etc/a", "/b", `c"} or vector(1) #`, "d\nmode = \"enforce\"", "e'''\"", "f$service", "g$$", "h.*|.+", `i\`, "j\x00\x1b[2J\x7f",
 		"k\u202e\ufffd日本", "l..toml", "-m", ".n", "o$window", strings.Repeat("p", 5000), "bakewatch",
-	}
+	})
 	for _, value := range hostile {
 		for _, namespace := range []string{value, value + " test"} {
 			series := labels.FromStrings("__name__", "http_requests_total", "code", "200", "job", value, "namespace", namespace, "team", value, "version", value+"\n")

@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestNewPlans(t *testing.T) {
-	for name, test := range map[string]struct {
+	for name, test := range testsize.Cases(map[string]struct {
 		daemon, series string
 		want           []string // in the results, and in the plan of the service shop
 	}{
@@ -168,7 +169,7 @@ func TestNewPlans(t *testing.T) {
 			`haproxy_backend_http_responses_total{job="haproxy",cluster="eu",proxy="shop",code="2xx"}`,
 			[]string{`mode = "notify"`, `source = "main"`, `select.match = { cluster = "eu", proxy = "$service" }`, `select.version = ""`},
 		},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			f := newInitFixture(t)
 			f.writeFile("bakewatch.toml", testDaemonFile+test.daemon)

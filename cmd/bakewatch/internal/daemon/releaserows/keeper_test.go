@@ -21,6 +21,8 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/internal/releaserow"
+	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/record"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -195,7 +197,7 @@ func TestReportsEqualTheJournalsWhateverHappenedToTheRows(t *testing.T) {
 	future := newSite(t)
 	future.appendUpTo(len(future.year))
 	future.start()
-	for seed := range uint64(seeds) {
+	for seed := range testsize.Seeds(uint64(seeds)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s, random := newSite(t), rand.New(rand.NewPCG(seed, 0))
 			versions := []storedFacts{{}, future.readFacts()}

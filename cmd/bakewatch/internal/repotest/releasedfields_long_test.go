@@ -1,4 +1,6 @@
-package watcher_test
+//go:build long
+
+package repotest
 
 import (
 	"go/ast"
@@ -26,7 +28,7 @@ var usersOfReleasedFields = map[string]string{
 
 func TestOnlyTheHistorySaysWhatServed(t *testing.T) {
 	t.Parallel()
-	root, err := filepath.Abs("..")
+	root, err := filepath.Abs(repositoryRoot)
 	if err != nil {
 		t.Fatal(err)
 	}
