@@ -1,28 +1,11 @@
 package actions
 
 import (
-	"strings"
-	"unicode"
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 // ToPrintableSingleLine returns the text on one line, without invalid and unprintable characters.
-func ToPrintableSingleLine(text string) string {
-	text = strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) {
-			return ' '
-		}
-		if !unicode.IsPrint(r) {
-			return -1
-		}
-		return r
-	}, strings.ToValidUTF8(text, ""))
-	return strings.TrimSpace(text)
-}
+func ToPrintableSingleLine(text string) string { return printable.SingleLine(text) }
 
 // TruncateText returns the text with at most limit characters. If it cuts the text, the last one is "…".
-func TruncateText(text string, limit int) string {
-	if runes := []rune(text); len(runes) > limit {
-		return string(runes[:limit-1]) + "…"
-	}
-	return text
-}
+func TruncateText(text string, limit int) string { return printable.Truncate(text, limit) }

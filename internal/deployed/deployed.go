@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -113,5 +113,5 @@ func shortenCommit(commit string) string {
 }
 
 func shorten(text string, limit int) string {
-	return actions.TruncateText(actions.ToPrintableSingleLine(text), limit)
+	return printable.Truncate(printable.SingleLine(text), limit)
 }

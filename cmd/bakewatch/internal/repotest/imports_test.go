@@ -36,7 +36,8 @@ var floors = []struct {
 	{"the judge", []string{"internal/judge/..."}},
 	{"evaluating", []string{"internal/evaluate", "internal/week/weekcache"}},
 	{"configuration", []string{"configs/..."}},
-	{"actions", []string{"actions/...", "internal/deployed"}},
+	{"actions", []string{"actions/..."}},
+	// Commands and the loop both use these two, so they can't be below watcher/internal.
 	{"the watcher", []string{"watcher/...", "internal/control/permit", "internal/releasetable"}},
 	{"integrations", []string{"integrations/..."}},
 	{"programs", []string{"cmd/...", "tools/...", "docs/..."}},
