@@ -10,6 +10,8 @@ import (
 )
 
 // NeedsTrafficCheck reports whether the version should get requests by now, and no note says that it does.
+//
+// Deprecated: The rule kind work judges traffic.
 func (w *Watch) NeedsTrafficCheck() bool {
 	return !w.BakeStartedAt.IsZero() && w.RollbackDecision == nil && w.LastTrafficNoteTopic != NoteTopicTrafficArrived
 }

@@ -82,6 +82,8 @@ func (r Ruling) makesNoDifference(l PowerLimit) bool {
 }
 
 // IsOfCause reports whether the limit's reason is what caused the breach.
+//
+// Deprecated: Bakewatch no longer uses it.
 func (l PowerLimit) IsOfCause() bool { return l.Name == causePowerLimitName }
 
 // DecidingEvaluation is empty without a breach, and for a person's request.

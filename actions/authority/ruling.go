@@ -175,6 +175,8 @@ func (r Ruling) BreachAttribution() rules.BreachAttribution {
 }
 
 // IsLimitedByCause says whether the cause is among the power limits, which then explain it.
+//
+// Deprecated: Bakewatch no longer uses it.
 func (r Ruling) IsLimitedByCause() bool {
 	return slices.ContainsFunc(r.PowerLimits, func(l PowerLimit) bool { return l.Name == causePowerLimitName })
 }

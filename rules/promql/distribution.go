@@ -50,16 +50,22 @@ func sumExprBy(by []string, expr string) string {
 }
 
 // NativeSeriesExpr counts the series that ended the span as a native histogram.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (d Durations) NativeSeriesExpr(span time.Duration) string {
 	return fmt.Sprintf("count(histogram_count(%s))", d.series("").OverTimeExpr("last_over_time", rules.Duration(span)))
 }
 
 // NativeQuantileExpr returns a quantile of the span.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (d Durations) NativeQuantileExpr(q float64, span time.Duration) string {
 	return fmt.Sprintf("histogram_quantile(%g, sum(%s))", q, d.increase("", span))
 }
 
 // CountAndSumExprs returns the observations of the span and their sum, for at most so many groups.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (d Durations) CountAndSumExprs(span time.Duration, by []string, limit int) (exprs []string) {
 	for _, suffix := range []string{"_count", "_sum"} {
 		expr := sumExprBy(by, d.part(suffix, d.increase(suffix, span)))
@@ -72,6 +78,8 @@ func (d Durations) CountAndSumExprs(span time.Duration, by []string, limit int) 
 }
 
 // BucketsExpr returns the observations of the span by le or vmrange.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (d Durations) BucketsExpr(span time.Duration, by []string) string {
 	if d.IsNative {
 		return d.cutIntoBuckets(sumExprBy(by, d.increase("", span)), "")
@@ -93,6 +101,8 @@ func (d Durations) cutIntoBuckets(histograms, countExpr string) string {
 
 // StepExprs returns the count and the sum of one interval, and the buckets of a native histogram. Only the count tells a
 // reset: a sum also falls after a negative observation, and must not count with its whole value then.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (d Durations) StepExprs(interval rules.Duration, by []string) []string {
 	change := func(s Series) string {
 		return fmt.Sprintf("(%s%s - %s%s)", s.selector, formatOffsetModifier(s.timeOffset), s.selector.withProbes(), formatOffsetModifier(s.timeOffset+interval))

@@ -38,6 +38,8 @@ func (s SeriesScope) HistogramOfArm(selector *Selector, a ComparisonArm) Histogr
 
 // ClassicQuantileExpr returns the quantile of the classic histogram over the span, by linear
 // interpolation.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (h HistogramSeries) ClassicQuantileExpr(q float64, span rules.Duration) string {
 	return fmt.Sprintf("histogram_quantile(%s, sum by (le) (increase(%s[%s])%s))",
 		strconv.FormatFloat(q, 'g', -1, 64), h.classicBucketSeries.selector, span, h.classicBucketSeries.versionFilterSetOperators)
@@ -55,11 +57,15 @@ func (h HistogramSeries) bucketIncreaseExpr(interval rules.Duration) string {
 }
 
 // SeriesPerBucketExpr returns how many series each classic bucket has, by le.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (h HistogramSeries) SeriesPerBucketExpr() string {
 	return fmt.Sprintf("count by (le, vmrange) (%s%s)", h.classicBucketSeries.lastValueExpr(maxLastValueAge, 0), h.classicBucketSeries.versionFilterSetOperators)
 }
 
 // SummedNativeIncreaseExpr returns how many observations the native histogram had during the interval.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (h HistogramSeries) SummedNativeIncreaseExpr(interval rules.Duration) string {
 	return fmt.Sprintf("sum(%s)", h.nativeIncreaseExpr(interval))
 }
@@ -72,6 +78,8 @@ func (h HistogramSeries) nativeIncreaseExpr(interval rules.Duration) string {
 // SummedNativeWithinLimitIncreaseExpr returns how many observations up to the limit the native histogram had
 // during the interval, interpolated within a bucket. Rounding errors may make it slightly negative,
 // which is not a reset.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (h HistogramSeries) SummedNativeWithinLimitIncreaseExpr(limit float64, interval rules.Duration) string {
 	return fmt.Sprintf("sum(%s)", h.nativeWithinLimitIncreaseExpr(limit, interval))
 }
@@ -89,6 +97,8 @@ func (h HistogramSeries) nativeWithinLimitIncreaseExpr(limit float64, interval r
 }
 
 // NativeSeriesCountExpr returns the number of series of the native histogram.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (h HistogramSeries) NativeSeriesCountExpr() string {
 	return fmt.Sprintf("count(%s%s)", h.nativeObservationCountExpr(maxLastValueAge, 0), h.nativeSeries.versionFilterSetOperators)
 }

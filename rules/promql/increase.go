@@ -34,6 +34,8 @@ type Series struct {
 
 // WithSeriesEndedInLastDay includes series that ended in the last day. Scanners, for example, only
 // export images that run.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (s Series) WithSeriesEndedInLastDay() Series {
 	s.lastValueLookback = "1d"
 	return s
@@ -160,6 +162,8 @@ func (s Series) appendVersionFilterSetOperators(expr string) string {
 
 // OldestTimestampAgeExpr returns the age in seconds of the oldest value, for series whose values are Unix
 // times.
+//
+// Deprecated: No rule of Bakewatch sends this query anymore.
 func (s Series) OldestTimestampAgeExpr() string {
 	return fmt.Sprintf("time() - min(%s)", s.valuesExpr())
 }

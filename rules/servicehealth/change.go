@@ -41,6 +41,8 @@ func (c HealthChange) LostMostInstances() bool { return c.change.LostMostInstanc
 func (c HealthChange) LostTraffic() (wasBusy, hasLost bool) { return c.change.LostTraffic() }
 
 // ServicesThatGotWorse returns their names, sorted, without those to leave out.
+//
+// Deprecated: The guards compare other services.
 func ServicesThatGotWorse(changes []HealthChange, errorShare float64, isExcluded func(service string) bool) (names []string) {
 	for _, c := range changes {
 		if c.GotWorse(errorShare) && !isExcluded(c.Service) {

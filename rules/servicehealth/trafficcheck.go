@@ -40,6 +40,8 @@ func FirstTrafficCheckDelay(plan rules.Plan) time.Duration {
 
 // NewTrafficCheck returns the check for one instant. It returns false for a feature toggle, which has no requests of its
 // own, and if no rule counts the service's requests or queries the version.
+//
+// Deprecated: The rule kind work judges traffic.
 func NewTrafficCheck(plan rules.Plan, d rules.Deployment, rolloutFinishedAt, at time.Time) (TrafficCheck, bool) {
 	scope, err := promql.NewSeriesScope(plan.SeriesSelection)
 	requests, isHistogram := findRequestsSelector(plan)
@@ -165,6 +167,8 @@ func readQueryRuleCheck(own, previous rules.QueryResult) rules.TrafficState {
 }
 
 // ReadTraffic reads the results of Queries. A failed query is never taken for missing requests.
+//
+// Deprecated: The rule kind work judges traffic.
 func (c TrafficCheck) ReadTraffic(results []rules.QueryResult) (traffic rules.VersionTraffic) {
 	if len(results) != len(c.Queries) {
 		return traffic

@@ -70,7 +70,7 @@ func checkComparisonOfManyServices(t *testing.T, server *prometheus.Sampler) {
 	for _, got := range results {
 		must(t, got.Err)
 	}
-	worse := servicehealth.ServicesThatGotWorse(comparison.ReadChanges(results), 0.3, func(string) bool { return false })
+	worse := servicehealth.ServicesThatGotWorse(comparison.ReadChanges(results), 0.3, func(string) bool { return false }) //nolint:staticcheck // other programs still send its queries
 	if slices.Sort(worse); !slices.Equal(slices.Compact(worse), []string{"mail-eu", "shop-v1"}) {
 		t.Errorf("these got worse: %q", worse)
 	}
