@@ -75,11 +75,11 @@ func TestCommandsReachTheDaemon(t *testing.T) {
 		"show":                      {[]string{"show", "checkout"}, 0, "To roll back to 2.3.9:", ""},
 		"explain":                   {[]string{"explain", "checkout"}, 0, `Rule "5xx" is breached.`, ""},
 		"unknown watch":             {[]string{"show", "nobody"}, exitCodeFailed, "", "bakewatch list"},
-		"answer":                    {[]string{"answer", "checkout", "roll-back", "--as", "bea"}, 0, "Waiting for 1 vote of", ""},
+		"answer":                    {[]string{"answer", "checkout", "roll-back", "--as", "bea"}, 0, "Waiting for 1 vote from", ""},
 		"cancel":                    {[]string{"cancel", "checkout", "--as", "bea"}, 0, "checkout 2.4.0", ""},
 		"disarm":                    {[]string{"disarm", "--reason", "moving", "--as", "bea"}, 0, "disarmed for all services", ""},
 		"arm":                       {[]string{"arm", "--as", "bea"}, 0, "allowed again for all services, except", ""},
-		"wait while people asked":   {[]string{"wait", "checkout", "--until-asked"}, exitCodeWaitingForPeople, "Waiting for 1 vote of", ""},
+		"wait while people asked":   {[]string{"wait", "checkout", "--until-asked"}, exitCodeWaitingForPeople, "Waiting for 1 vote from", ""},
 		"empty journal":             {[]string{"journal", "verify"}, 0, "entries: 0, lanes: 0, violations: 0", ""},
 		"rules without deployments": {[]string{"rules", "--output", "json"}, 0, "[]", ""},
 	}

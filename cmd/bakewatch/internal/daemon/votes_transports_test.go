@@ -82,9 +82,9 @@ func playVoteCases(t *testing.T, newCases func([]testVoteTransport) []voteTestCa
 	t.Parallel()
 	for name, start := range map[string]func(*testing.T, func([]testVoteTransport) []voteTestCase) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
 		t.Run(name, func(t *testing.T) {
-			for turn, turns := 0, 1; turn < testsize.Seeds(turns); turn++ {
+			for turn, turns := 0, 1; turn < turns; turn++ {
 				p := start(t, func(transports []testVoteTransport) (dealt []voteTestCase) {
-					all := newCases(transports)
+					all := testsize.List(newCases(transports))
 					turns = 1 + len(all)/maxCasesPerDaemon
 					for i := turn; i < len(all); i += turns {
 						dealt = append(dealt, all[i])

@@ -33,7 +33,7 @@ type Config struct {
 }
 
 // natsServer is a server.Server. Go compiles that type's generic parts again in each package that can reach it
-// through a field, so Server holds only this interface.
+// through a field or a method, so Server holds only this interface.
 type natsServer interface {
 	InProcessConn() (net.Conn, error)
 	ReadyForConnections(wait time.Duration) bool
@@ -93,7 +93,7 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 }
 
 func (e *Server) start(ctx context.Context) error {
-	s, err := server.NewServer(e.serverOptions())
+	s, err := server.NewServer(newServerOptions(e))
 	if err != nil {
 		return fmt.Errorf("configure embedded NATS: %w", err)
 	}
@@ -123,7 +123,8 @@ func (e *Server) stop() {
 // InProcessConn implements nats.InProcessConnProvider.
 func (e *Server) InProcessConn() (net.Conn, error) { return e.current().InProcessConn() }
 
-func (e *Server) serverOptions() *server.Options {
+// newServerOptions is no method, for the same reason as natsServer.
+func newServerOptions(e *Server) *server.Options {
 	return &server.Options{
 		ServerName: "bakewatch",
 		Host:       e.host,
