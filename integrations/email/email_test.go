@@ -148,7 +148,7 @@ checkout · production · 2.4.0 (rollback target 2.3.9) · team-checkout · 12
 		t.Errorf("the text is\n%s\nwant\n%s", l.plainText, wantText)
 	}
 	shown := checkHTMLSafetyAndReadText(t, l.html)
-	for _, part := range []string{"Urgent:", "<b>é</b>", "<script>alert(1)</script>", "Needs 2 of oncall", "bakewatch answer 12 keep", "2.4.0 → 2.3.9 · team-checkout"} {
+	for _, part := range []string{"Urgent:", "<b>é</b>", "<script>alert(1)</script>", "Needs 2 of oncall", "bakewatch answer 12 keep", "2.4.0 (rollback target 2.3.9) · team-checkout"} {
 		if !strings.Contains(shown, part) {
 			t.Errorf("%q is missing in %q", part, shown)
 		}

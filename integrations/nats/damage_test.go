@@ -12,9 +12,11 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
-func TestRandomDamageIsLoudAndHarmless(t *testing.T) { damageAtRandom(t, 0, 8) }
+func TestRandomDamageIsLoudAndHarmless(t *testing.T) { damageAtRandom(t, 0, testsize.Seeds(uint64(8))) }
 
 // damageAtRandom damages one or two files of a store for each seed, and then deploys a bad version of every service.
 func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {

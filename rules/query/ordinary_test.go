@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"
 	"github.com/bakewatch/bakewatch/rules/query"
@@ -73,7 +74,7 @@ func (c trial) isBlamed(rule rules.Rule, s shape, seed uint64, factor float64) b
 func TestNoiseIsSeldomBlamedAndPlainChangesAreFound(t *testing.T) {
 	t.Parallel()
 	const seeds = 12
-	for name, c := range map[string]struct {
+	for name, c := range testsize.Cases(map[string]struct {
 		trial
 		factor    float64
 		maxBlamed int // as many as a margin above the 90th percentile blames, or fewer
@@ -84,7 +85,7 @@ func TestNoiseIsSeldomBlamedAndPlainChangesAreFound(t *testing.T) {
 		"eight hours":         {trial{rules.ControlBeforeDeployment, 8 * time.Hour, "higher"}, 3, 0},
 		"beside the previous": {trial{rules.ControlPreviousVersion, 8 * time.Hour, "higher"}, 3, 2},
 		"last week":           {trial{rules.ControlLastWeek, 2 * week, "higher"}, 3, 5},
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			settings := promtest.NewRuleSettings("lag")

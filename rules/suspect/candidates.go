@@ -3,7 +3,6 @@ package suspect
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -68,15 +67,15 @@ func (f BreachFacts) assessOtherDeploymentAsCause(o OtherDeployment) (s outsideS
 func (f BreachFacts) describeTimeOfOtherDeployment(at time.Time) string {
 	if f.isOnsetMeasured() {
 		if before := f.OnsetAt.Sub(at); before >= onsetTolerance {
-			return phrase.Minutes(before) + " before it began."
+			return formatDuration(before) + " before it began."
 		}
 		return "when it began."
 	}
 	switch before := f.DeployedAt.Sub(at); {
 	case before >= onsetTolerance:
-		return phrase.Minutes(before) + " before this deployment."
+		return formatDuration(before) + " before this deployment."
 	case before <= -onsetTolerance:
-		return phrase.Minutes(-before) + " after this deployment."
+		return formatDuration(-before) + " after this deployment."
 	}
 	return "at the same time."
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -39,7 +38,7 @@ func (f BreachFacts) onsetBeforeDeploymentReason() string {
 		return ""
 	}
 	if before := f.DeployedAt.Sub(f.OnsetAt); !f.OnsetAt.IsZero() && before > 0 {
-		return "It began " + phrase.Minutes(before) + " before the deployment."
+		return "It began " + formatDuration(before) + " before the deployment."
 	}
 	return "It began before the deployment."
 }
@@ -57,9 +56,9 @@ func (f BreachFacts) onsetAfterDeploymentReasons() []string {
 	case after < onsetTolerance:
 		return []string{"It began with the deployment."}
 	case !f.LastFineAt.After(f.DeployedAt): // the version warmed up first, for example
-		return []string{"It began at most " + phrase.Minutes(after) + " after the deployment."}
+		return []string{"It began at most " + formatDuration(after) + " after the deployment."}
 	}
-	return []string{"It began " + phrase.Minutes(after) + " after the deployment."}
+	return []string{"It began " + formatDuration(after) + " after the deployment."}
 }
 
 // isOnsetMeasured reports whether OnsetAt is more than a guess.
@@ -68,6 +67,14 @@ func (f BreachFacts) isOnsetMeasured() bool {
 		return !f.OnsetAt.IsZero() && f.OnsetAt.Before(f.DeployedAt)
 	}
 	return !f.OnsetAt.IsZero() && !f.LastFineAt.IsZero()
+}
+
+// formatDuration rounds to minutes or, below one minute, to seconds.
+func formatDuration(d time.Duration) string {
+	if d >= time.Minute {
+		return rules.Duration(d.Round(time.Minute)).String()
+	}
+	return rules.Duration(max(d.Round(time.Second), time.Second)).String()
 }
 
 // affectedControlOrReferenceReason returns a reason if a control group or a reference service is affected as

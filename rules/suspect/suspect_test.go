@@ -9,7 +9,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/suspect"
 )

@@ -302,7 +302,7 @@ func TestNoControlOutlivesItsLimitWithoutAPage(t *testing.T) {
 			starts += w.state().starts
 		})
 	}
-	if starts < 60 {
+	if starts < testsize.Seeds(60) {
 		t.Errorf("only %d controls were started", starts)
 	}
 }

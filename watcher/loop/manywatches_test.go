@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -271,6 +272,7 @@ func TestVerdictsOfManyWatchesAreJournaledOverSeveralTicks(t *testing.T) {
 
 func TestRepeatedVerdictsDoNotKeepNewOnesOutOfTheJournal(t *testing.T) {
 	t.Parallel()
+	testsize.SkipRepeat(t)
 	skipIfShort(t)
 	plan := watchertest.NewPlan(func(p *rules.Plan) { p.EvaluationInterval = watchertest.Minutes(6) })
 	runOwnerTest(t, &fakeServiceAndPrometheus{}, plan, func(s *ownerHarness) {

@@ -21,7 +21,7 @@ import (
 // rolls back.
 func TestRacingReplicasDecideAndRollBackAtMostOnce(t *testing.T) {
 	t.Parallel()
-	raceReplicas(t, testsize.Seeds(6))
+	raceReplicas(t, testsize.Seeds(uint64(6)))
 }
 
 func raceReplicas(t *testing.T, seeds uint64) {

@@ -84,7 +84,7 @@ func playVoteCases(t *testing.T, newCases func([]testVoteTransport) []voteTestCa
 		t.Run(name, func(t *testing.T) {
 			for turn, turns := 0, 1; turn < turns; turn++ {
 				p := start(t, func(transports []testVoteTransport) (dealt []voteTestCase) {
-					all := testsize.List(newCases(transports))
+					all := sampleVoteCases(newCases(transports))
 					turns = 1 + len(all)/maxCasesPerDaemon
 					for i := turn; i < len(all); i += turns {
 						dealt = append(dealt, all[i])
@@ -435,4 +435,17 @@ func (p *voteTestDaemon) voteByPagerDuty(t *testing.T, c voteTestCase) (bool, st
 		t.Fatalf("webhook refused: %d %s", status, told)
 	}
 	return strings.TrimSpace(told) == "accepted", told
+}
+
+// sampleVoteCases keeps every case with an open question, because only those reach the checks of identity.
+func sampleVoteCases(all []voteTestCase) []voteTestCase {
+	var open, others []voteTestCase
+	for _, c := range all {
+		if c.testQuestionState == questionStateOpen {
+			open = append(open, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return append(open, testsize.List(others)...)
 }

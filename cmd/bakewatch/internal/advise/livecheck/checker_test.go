@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -90,7 +91,7 @@ func failRequestsInTurn(t *testing.T, failingRequestStride int) {
 	t.Helper()
 	for _, name := range []string{"correct", "wrong"} {
 		_, plans := loadTestPlans(t, name)
-		for i, plan := range plans {
+		for i, plan := range testsize.List(plans) {
 			counting := &failingPrometheus{Prometheus: sharedPrometheus}
 			complete := newTestChecker(counting).CheckPlan(t.Context(), plan)
 			for failing := 1 + i%failingRequestStride; failing <= counting.requests; failing += failingRequestStride {

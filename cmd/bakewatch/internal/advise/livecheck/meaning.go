@@ -16,7 +16,7 @@ func NoteSurprises(p rules.Plan) (notes []Finding) {
 		isWide := margin.AbsoluteDifference > 0 || margin.Factor >= rules.DefaultRegressionMargin.Factor
 		if isWide && !s.IsRaised && (s.Kind == "error-rate" || s.Kind == "latency") {
 			note(newFinding(LevelNote, "meaning", "worse_by", "worse_by = %q is only a margin, so the guards may delay or excuse a rollback", margin).
-				withHint(`to skip those of harm and timing, write severity = "critical" into the rule`))
+				withHint(`to act without the waits and the checks of impact, write severity = "critical" into the rule`))
 		}
 		if s.IsLimitOverWindow {
 			note(newFinding(LevelNote, "meaning", "max", "max is broken only while the value over the last %s is above it", s.Window).

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // runReportScripts takes scripts whose lines are separated by semicolons. Version 1 has passed.
@@ -16,7 +18,7 @@ bake = "4m"
 rollback = [{ use = "deployer", reversible = true }]
 authority = [{ decide = "auto" }, { decide = "ask" }]
 rule = [{ name = "it", ` + rule + ` }]`
-	for name, script := range scripts {
+	for name, script := range testsize.Cases(scripts) {
 		if got := runOneTest(t, plan, "passed 1\ntest t\n"+strings.ReplaceAll(script, "; ", "\n")); got != "passed: " {
 			t.Errorf("%s: %s", name, got)
 		}

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 func TestPlanDecidesWhatPodStateMayDo(t *testing.T) {
-	for plan, daemon := range map[string]string{"only-pods": "no-prometheus", "preset": "bakewatch", "listed": "bakewatch", "no-old-pod": "bakewatch", "only-instances": "bakewatch"} {
+	for plan, daemon := range testsize.Cases(map[string]string{"only-pods": "no-prometheus", "preset": "bakewatch", "listed": "bakewatch", "no-old-pod": "bakewatch", "only-instances": "bakewatch"}) {
 		t.Run(plan, func(t *testing.T) {
 			runInParallel(t, false)
 			requireScriptPasses(t, "testdata/cluster/"+daemon+".toml", "testdata/cluster/"+plan+".plantest")

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func requireWorkerPass(t *testing.T, planLines, script string) {
@@ -80,7 +82,7 @@ func TestLaterLookTellsOfAJobThatFailsEachRun(t *testing.T) {
 	}
 	usual := loadTask("Sync", 300, 300, 0) + "load 1m from -2h\n  up{job=\"shop\"} 1x420\n"
 	const looks = "later-looks\n" + passesWorker + "advance 260m\nexpect pages 0\n"
-	for _, series := range []string{`sidekiq_jobs_failed_total{worker="Backup"`, `runs_total{result="error", task="Backup"`, `cron_errors_total{name="Backup"`} {
+	for _, series := range testsize.List([]string{`sidekiq_jobs_failed_total{worker="Backup"`, `runs_total{result="error", task="Backup"`, `cron_errors_total{name="Backup"`}) {
 		now := "load 1m\n" + halfHourly(series, "1.1", 9)
 		requireWorkerPass(t, "", usual+now+looks+"expect message \"Backup\" topic=later-look\nexpect message \"counted 8 failures\"")
 		requireWorkerPass(t, "", usual+halfHourly(series, "1.0", 3)+now+looks+"expect no message topic=later-look")

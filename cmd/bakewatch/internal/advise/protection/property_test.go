@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -111,7 +112,7 @@ func TestForecastIsWhatTheLoopThenDoesWithATotalFailure(t *testing.T) {
 	if testing.Short() {
 		count /= 4
 	}
-	for seed := range count {
+	for seed := range testsize.Seeds(count) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) { compareForecastWithLoop(t, rand.New(rand.NewPCG(seed, 5))) })

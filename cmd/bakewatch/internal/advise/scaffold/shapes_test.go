@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // addTarget takes the lines of a scrape. Counters grow by their value every 15s.
@@ -173,6 +175,7 @@ func TestMetricsAreRecognizedByTheirShape(t *testing.T) {
 
 func TestThousandsOfCountersNeedFewQueriesAndFewLines(t *testing.T) {
 	t.Parallel()
+	testsize.SkipRepeat(t)
 	f, scrape := newInitFixture(t), []string{`web_requests_total{code="200"} 1`}
 	for i := range 5000 {
 		scrape = append(scrape, fmt.Sprintf(`part%d_calls_total{result="ok"} 50`, i))
