@@ -19,6 +19,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
+// DefaultDaemonConfigFile is read if no --config names another.
 const DefaultDaemonConfigFile = "bakewatch.toml"
 
 // configCheckOptions are the flags of check.
