@@ -12,10 +12,12 @@ func TestGrowthFailsUntilItIsListed(t *testing.T) {
 	write := func(name, text string) {
 		t.Helper()
 		path := filepath.Join(root, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		err := os.MkdirAll(filepath.Dir(path), 0o700)
+		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		err = os.WriteFile(path, []byte(text), 0o600)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -25,7 +27,8 @@ func TestGrowthFailsUntilItIsListed(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 		for _, shouldUpdate := range []bool{true, false} {
-			if err := checkGrowth(root, shouldUpdate); err != nil {
+			err := checkGrowth(root, shouldUpdate)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

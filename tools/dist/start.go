@@ -39,10 +39,11 @@ func (r release) checkProgram(program file, arch, name, versionArg string) error
 		return nil
 	}
 	copied := filepath.Join(r.scratch, name)
-	if err := os.WriteFile(copied, program.data, 0o700); err != nil {
+	err := os.WriteFile(copied, program.data, 0o700)
+	if err != nil {
 		return err
 	}
-	_, err := output(nil, copied, versionArg)
+	_, err = output(nil, copied, versionArg)
 	return err
 }
 

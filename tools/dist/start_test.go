@@ -17,11 +17,13 @@ func compileTestProgram(t *testing.T, source string, env []string, flags ...stri
 		t.Skip("only Linux runs the image's programs")
 	}
 	folder := t.TempDir()
-	if err := (tree{"main.go": textFile(source)}).write(folder); err != nil {
+	err := tree{"main.go": textFile(source)}.write(folder)
+	if err != nil {
 		t.Fatal(err)
 	}
 	args := append([]string{"-C", folder, "build", "-o", "program"}, flags...)
-	if _, err := output(env, "go", append(args, "main.go")...); err != nil {
+	_, err = output(env, "go", append(args, "main.go")...)
+	if err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(filepath.Join(folder, "program"))
