@@ -45,6 +45,11 @@ func TestCommandsSayTheSameFromRowsAsFromTheJournal(t *testing.T) {
 			}
 			return stdout.String()
 		}
+		testkit.ExpectWithin(t, testkit.Patience, "the rows are served", func() bool { // a moment after they are built
+			journalReads = 0
+			run("rules", "pay-api")
+			return journalReads == 0
+		})
 		for _, command := range []string{ // not of production, whose open watches go on
 			"report --since 365d -e staging --format json", "report --since 90d -e staging --owner pay --format html",
 			"report --since 200d -e staging -s shop-api --format csv", "report pay-api-1.1.0", "rules pay-api",
