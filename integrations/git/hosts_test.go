@@ -18,7 +18,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
-	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 // answers maps routes below a repository, such as "GET /pulls", to a status and a body.
@@ -100,7 +99,7 @@ func TestTheCheckPromisesOnlyWhatTheRulesAllow(t *testing.T) {
 	t.Parallel()
 	const rules, classic = "GET /rules/branches/main", `200 {"protected": true, "protection": {"enabled": true}}`
 	const refused = "error: the rollback's push would be refused, because "
-	for name, c := range testsize.Cases(map[string]struct {
+	for name, c := range map[string]struct {
 		kind forgeKind
 		answers
 		want string
@@ -120,7 +119,7 @@ func TestTheCheckPromisesOnlyWhatTheRulesAllow(t *testing.T) {
 		"a group":            {"gitlab", answers{"GET /protected_branches": `200 [{"name": "*", "merge_access_levels": [{"access_level": 30, "group_id": 7}]}]`}, "couldn't tell"},
 		"a train":            {"gitlab", answers{"GET ": `200 {"merge_trains_enabled": true}`}, "merge trains"},
 		"approval rules":     {"gitlab", answers{"GET /approval_rules": `200 [{"approvals_required": 2}]`}, "waits for approvals"},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, o := newHost(t, c.kind, c.answers)

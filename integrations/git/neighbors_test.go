@@ -7,7 +7,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/internal/testkit/gittest"
-	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
 func TestRollbackLeavesTheVersionOfAnotherServiceToPeople(t *testing.T) {
@@ -19,7 +18,7 @@ func TestRollbackLeavesTheVersionOfAnotherServiceToPeople(t *testing.T) {
 		"search/values.yaml": "image:\n  repository: example.com/app\n  tag: 2.4.0\n",
 		"all.yaml":           "pay:\n  image: example.com/pay:2.4.0\nsearch:\n  image: example.com/search:2.4.0\n",
 	}
-	for name, c := range testsize.Cases(map[string]struct {
+	for name, c := range map[string]struct {
 		search, pay       with
 		cluster           proposal.SourceFinder // of pay
 		shared            [][]string
@@ -37,7 +36,7 @@ func TestRollbackLeavesTheVersionOfAnotherServiceToPeople(t *testing.T) {
 		"the other plan is wrong":   {search: with{"path": "search"}, pay: with{"path": "search"}, pushes: true},
 		"another branch":            {search: with{"path": file}, pay: with{"path": file, "branch": "pay"}, pushes: true},
 		"they share it":             {search: with{"path": file}, pay: with{"path": file}, shared: [][]string{{"pay", "search"}}, pushes: true},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g := gittest.New(t, files)

@@ -13,14 +13,13 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/year"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/internal/testkit"
-	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 func TestCommandsSayTheSameFromRowsAsFromTheJournal(t *testing.T) {
 	t.Parallel()
 	folder, now := t.TempDir(), time.Now()
-	if err := (year.Fleet{Services: 6, Deployments: max(60, testsize.Seeds(160)), Seed: 1, EndsAt: now}).WriteStore(t.Context(), folder); err != nil {
+	if err := (year.Fleet{Services: 6, Deployments: 160, Seed: 1, EndsAt: now}).WriteStore(t.Context(), folder); err != nil {
 		t.Fatal(err)
 	}
 	log := &testkit.Output{}

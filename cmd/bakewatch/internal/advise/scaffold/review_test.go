@@ -1,15 +1,11 @@
 package scaffold_test
 
-import (
-	"testing"
-
-	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
-)
+import "testing"
 
 func TestSecondRunProposesChangesAndWritesNothing(t *testing.T) {
 	const header = "service = 'shop'\nowner = 'web'\n"
 	const fitting = "preset = 'prometheus-http'\nselect.version = 'version'\nselect.match = { job = 'shop', namespace = 'live' }\n"
-	for name, test := range testsize.Cases(map[string]struct {
+	for name, test := range map[string]struct {
 		plan string
 		want string
 	}{
@@ -30,7 +26,7 @@ func TestSecondRunProposesChangesAndWritesNothing(t *testing.T) {
 		},
 		"other metrics": {header + "[[rule]]\nkind = 'query'\nexpr = 'up'\nmin = 1", "shop: not compared"},
 		"a broken plan": {header + "preset = 'none'", "mine.toml has errors"},
-	}) {
+	} {
 		t.Run(name, func(t *testing.T) {
 			f := newInitFixture(t)
 			f.addSeries(`
