@@ -124,7 +124,7 @@ func (l *leadUp) hasEnded(e episode) bool {
 
 // isOutage is false for a slight rise, and for the start of an earlier version.
 func (l *leadUp) isOutage(e episode, found picture.Outage) bool {
-	if l.rows[e.begin].Mark == picture.Starting && found.Length() <= picture.MaxDowntime {
+	if l.beginsWithStart(e) && found.Length() <= picture.MaxDowntime {
 		return false
 	}
 	level := l.during(e).Level
@@ -132,6 +132,16 @@ func (l *leadUp) isOutage(e episode, found picture.Outage) bool {
 		return level.Sum >= lastingEvents && level.Mean() >= min(l.Usual+GraveShare, max(errorFactor*l.Usual, l.Usual+leastErrorRise))
 	}
 	return level.Mean() >= max(delayFactor*l.Usual, l.Usual+leastDelay)
+}
+
+// beginsWithStart skips the empty time of a bad version, whose last requests fall into the start of its fix.
+func (l *leadUp) beginsWithStart(e episode) bool {
+	for _, row := range l.rows[e.begin:e.end] {
+		if row.Mark != picture.Bad {
+			return row.Mark == picture.Starting
+		}
+	}
+	return false
 }
 
 func (l *leadUp) isUnusual(e episode, found picture.Outage, isFix bool) bool {
