@@ -16,8 +16,8 @@ import (
 
 // The build that people upgrade from. Move it with each release.
 const (
-	previousBuildRevision = "949e6433"
-	previousBuildVersion  = "0.4.0"
+	previousBuildRevision = "9c79de88"
+	previousBuildVersion  = "0.5.0"
 )
 
 // One build asks, the other takes the vote and starts the rollback, and the first one finishes it.

@@ -79,6 +79,21 @@ var releasedSums = map[string]string{
 	"949e6433/store.zip":       "e6c4655ae3d2e46c325203b5ef2fb916ca93dee01d7c23991e5d548dc3e2c83f",
 	"949e6433/stored.txt":      "731f156af3a7f3bf46a99f5ec83f05f738b5a0a2802b98463150db6fb9880623",
 	"949e6433/wire.txt":        "489a47bedd8008f5e51534d9d31ed72d91062855afe20879f6f59b948133caea",
+
+	"9c79de88/api.txtar.gz":    "d950d6dabeb035ea09fc893801355fc234f444d21420f8329b220af2c22f10cb",
+	"9c79de88/commands.txt":    "fa72f784a1cc435695f0a6b0242b0c43fd0cfa5f9d79f5134cef16013d0628f4",
+	"9c79de88/folded.jsonl.gz": "ca45ca1a015ddc084c4f32394c8a3df5b6a847bb9454dc37d259b6bd5c574159",
+	"9c79de88/json.txt":        "7959853886740e64bbbdcce2be310611bd4e1b5b36d436d8d5f5fc7717e4ea07",
+	"9c79de88/keys.txt":        "053d02dea0f9bb3876d83a821a303fdefe7d49de5c8f478bb6becf053dd59a57",
+	"9c79de88/metrics.txt":     "4897510a08bbab763d9d3913358377dd12bf0023bebeb5298180c08edd012d97",
+	"9c79de88/plantests.zip":   "ba234cefc48b9142f40c73b0ea3fa718e85013ff1da35119b1990ea413c88b3f",
+	"9c79de88/quality.csv.gz":  "c22c15f51c85079a4d39fcf4002f773fe88c1bb16b637a7137a961262e67349a",
+	"9c79de88/routes.txt":      "4e16dd07f36e92c4d32d5391b558ea5d57cff112e5308e0ca57aa41fc503aa72",
+	"9c79de88/store.backup":    "2a7ea4a95018f138937f7aa225bafda502768fc2ba6f5f37ff12d05bfb62c4d4",
+	"9c79de88/store.zip":       "44c2f8f927c1399bf19e6b4a64a666c120a2689777c807de061c9c4eaf58f295",
+	"9c79de88/stored.txt":      "fa35c30b909650c28e9b0807fc11932f9535befb7114ad57137ba55ecbfb755c",
+	"9c79de88/subjects.txt":    "7191e988296660d6f6ba2d863ee1913651176830b97beb7f29d1db100da974c5",
+	"9c79de88/wire.txt":        "17180d6f44cb4b66bb3f3c4bd36cd5598eaae5d9d5e431b0050de401f8c4f48e",
 }
 
 func TestReleasedFilesAreAsRecorded(t *testing.T) {

@@ -27,6 +27,7 @@ var correctedResults = map[string]map[string]string{
 	"78288b18": {"the route recovers after the rollback": "end the bad version's series at its rollback"},
 	"78c15f63": {"the route recovers after the rollback": "end the bad version's series at its rollback"},
 	"949e6433": {},
+	"9c79de88": {},
 }
 
 func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
