@@ -197,11 +197,11 @@ lint: ## Check format, vet, and lint, in all modules
 		(cd $$module && "$$linter" run --config '$(CURDIR)/.golangci.yml' --allow-parallel-runners --build-tags long,servers ./...); \
 	done
 
-api: ## Check that the released Go API still works, and that no package or exposed type is new
+api: ## Check that the released Go API still works, and that no package, exposed type or method of Lane, Watch or Ledger is new
 	$(GO) -C tools test -vet=off ./apicheck
 	$(GO) -C tools run ./apicheck
 
-api-update: ## Add new packages and exposed internal types to the lists in tools/apicheck
+api-update: ## Add new packages, exposed internal types and methods to the lists in tools/apicheck
 	$(GO) -C tools run ./apicheck -update
 
 vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached

@@ -30,6 +30,11 @@ var (
 		header: "# Internal types that a public name leads to. Once released, they can no longer change freely.",
 		advice: "keep the type out of exported fields, parameters and results",
 	}
+	methodList = list{
+		file:   "apicheck/methods.txt",
+		header: "# The methods of the largest types of package watcher, and how many each has.",
+		advice: "give the job a type of its own, or a package under watcher/internal",
+	}
 )
 
 func checkGrowth(root string, shouldUpdate bool) error {
@@ -40,21 +45,27 @@ func checkGrowth(root string, shouldUpdate bool) error {
 	if packages.PrintErrors(loaded) > 0 {
 		return errors.New("the module doesn't compile")
 	}
-	var names []string
+	var names, methods []string
 	public := publicTypes{}
 	for _, p := range loaded {
 		names = append(names, strings.TrimPrefix(p.PkgPath, module))
 		if p.Name != "main" {
 			public.addPackage(p.Types)
 		}
+		if p.PkgPath == module+"watcher" {
+			methods, err = listMethods(p.Types)
+			if err != nil {
+				return err
+			}
+		}
 	}
 	exposed := public.listInternal(module)
 	if shouldUpdate {
-		return errors.Join(packageList.write(names), exposedList.write(exposed))
+		return errors.Join(packageList.write(names), exposedList.write(exposed), methodList.write(methods))
 	}
-	err = errors.Join(packageList.compare(names), exposedList.compare(exposed))
+	err = errors.Join(packageList.compare(names), exposedList.compare(exposed), methodList.compare(methods))
 	if err == nil {
-		fmt.Printf("%d packages and %d exposed internal types are as listed\n", len(names), len(exposed))
+		fmt.Printf("%d packages, %d exposed internal types and the methods of %s are as listed\n", len(names), len(exposed), strings.Join(largestTypes, ", "))
 	}
 	return err
 }
@@ -70,7 +81,7 @@ func (l list) compare(names []string) error {
 	if err != nil {
 		return err
 	}
-	listed := strings.Fields(strings.TrimPrefix(string(text), l.header))
+	listed := strings.FieldsFunc(strings.TrimPrefix(string(text), l.header), func(r rune) bool { return r == '\n' })
 	var problems []error
 	for _, name := range names {
 		if !slices.Contains(listed, name) {

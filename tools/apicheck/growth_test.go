@@ -36,6 +36,7 @@ func TestGrowthFailsUntilItIsListed(t *testing.T) {
 	write("go.mod", "module "+strings.TrimSuffix(module, "/"))
 	write(packageList.file, "")
 	write(exposedList.file, "")
+	write(methodList.file, "")
 	t.Chdir(root)
 
 	write("internal/in/in.go", "package in; type Secret int")
@@ -48,4 +49,13 @@ func TestGrowthFailsUntilItIsListed(t *testing.T) {
 	expectThenUpdate("exposed.txt lacks internal/in.Secret")
 	write("api/api.go", "package api")
 	expectThenUpdate("has internal/in.Secret, which is gone")
+
+	const watcher = "package watcher; type Lane struct{ Ledger }; type Ledger struct{}; type Watch struct{}; "
+	write("watcher/lane.go", watcher+"func (Ledger) Add() {}")
+	expectThenUpdate("methods.txt lacks Ledger.Add")
+	write("watcher/lane_test.go", "package watcher; func (Lane) helpTests() {}")
+	write("watcher/open.go", "package watcher; func (*Lane) open() {}; func (Lane) Close() {}")
+	expectThenUpdate("methods.txt lacks Lane (2 methods)")
+	write("watcher/open.go", "package watcher; func (*Lane) reopen() {}; func (Lane) Close() {}")
+	expectThenUpdate("has Lane.open, which is gone")
 }

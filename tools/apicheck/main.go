@@ -1,5 +1,5 @@
-// Apicheck fails if apidiff finds an incompatible change since a release, or if the module has packages or exposes
-// internal types that its lists lack. Run it with make api.
+// Apicheck fails if apidiff finds an incompatible change since a release, or if the module has packages, exposed
+// internal types or methods that its lists lack. Run it with make api.
 //
 // A release is recorded as declarations in Go. The command apidiff would need the compiler's
 // export data, whose format changes with Go's version.
@@ -40,7 +40,7 @@ func findChangedName(message string) string {
 }
 
 func main() {
-	shouldUpdate := flag.Bool("update", false, "write the lists of packages and exposed types")
+	shouldUpdate := flag.Bool("update", false, "write the lists of packages, exposed types and methods")
 	flag.Parse()
 	if err := run(*shouldUpdate); err != nil {
 		fmt.Fprintln(os.Stderr, err)
