@@ -10,11 +10,11 @@ import (
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
-	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // RebuildLane returns the lane that the entries describe, in their order.
@@ -179,11 +179,10 @@ func applyNoteToLane(l *Lane, e Entry) {
 	l.ArmingHistory = l.ArmingHistory.withNoteApplied(e)
 	applyLiveVersionNoteToLane(l, e)
 	applyProposalToLane(l, e)
-	apply, known := noteAppliers[e.NoteTopic]
-	if !known && e.MustBeUnderstood {
+	if _, known := topic.Find(e.NoteTopic); !known && e.MustBeUnderstood {
 		l.SuspendedReason = fmt.Sprintf("Entry %d (note %q) was written by a newer version of Bakewatch.", e.Seq, e.NoteTopic)
 	}
-	if known {
+	if apply := noteAppliers[e.NoteTopic]; apply != nil {
 		newOpenWatchApplier(apply)(l, e)
 	}
 }
@@ -200,14 +199,8 @@ func applyRollbackFloorNoteToLane(l *Lane, e Entry) {
 	})(l, e)
 }
 
-// noteAppliers change the open watch, by topic. Topics that change nothing are listed too,
-// because a critical note with an unknown topic suspends the lane.
+// noteAppliers change the open watch, by topic.
 var noteAppliers = map[NoteTopic]func(*Watch, Entry){
-	NoteTopicNoPlan:                   func(*Watch, Entry) {},
-	rename.Topic:                      func(*Watch, Entry) {},
-	NoteTopicEntriesLost:              func(*Watch, Entry) {},
-	NoteTopicOutdatedEvent:            func(*Watch, Entry) {},
-	NoteTopicLaneSuspendedAfterPanics: func(*Watch, Entry) {},
 	NoteTopicNewerDeploymentWaits:     storeWaitingDeployment,
 	NoteTopicNewerDeploymentCancelled: func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil },
 	NoteTopicDeployedUnready:          func(w *Watch, _ Entry) { w.isUnreadyNoteDue = false },
@@ -215,7 +208,6 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicElsewhereLifted:          applyElsewhereNote,
 	noteTopicElsewhereUpdated:         applyElsewhereNote,
 	NoteTopicDeploymentFailed:         applyDeploymentFailure,
-	NoteTopicRollbackFloorLifted:      func(*Watch, Entry) {},
 	NoteTopicMetricsLost:              func(w *Watch, e Entry) { w.AreMetricsLost, w.HasPagedAboutLostMetrics = true, e.PagedByWatchSeq == 0 },
 	NoteTopicMetricsBack:              func(w *Watch, _ Entry) { w.AreMetricsLost, w.HasPagedAboutLostMetrics = false, false },
 	NoteTopicRolloutSlow:              func(w *Watch, _ Entry) { w.IsRolloutSlow = true },
@@ -264,10 +256,6 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicAutoRollbackRescheduled:  applyAutoRollbackForecast,
 	NoteTopicStagePassed:              func(w *Watch, e Entry) { w.Stage = w.Stage.withPass(e.At) },
 	NoteTopicStageHeld:                func(w *Watch, e Entry) { w.Stage = w.Stage.withHold(e.At) },
-	NoteTopicFalseAlarm:               func(*Watch, Entry) {},
-	NoteTopicAccepted:                 func(*Watch, Entry) {},
-	NoteTopicAcceptVote:               func(*Watch, Entry) {},
-	NoteTopicUnaccepted:               func(*Watch, Entry) {},
 	NoteTopicAcceptIgnored:            func(w *Watch, _ Entry) { w.accepted.wasLabelRead = true },
 }
 

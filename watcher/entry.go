@@ -1,12 +1,10 @@
 package watcher
 
 import (
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
@@ -16,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // EntrySchemaVersion is the version of the entries that this program writes.
@@ -168,7 +167,7 @@ type Entry struct {
 // MissingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
 func (e Entry) MissingRequiredField() string {
 	kind := e.Kind
-	if e.Kind == EntryNoted && (e.NoteTopic == NoteTopicNewerDeploymentWaits || e.NoteTopic == NoteTopicNoPlan || deployed.IsAmendment(e.NoteTopic)) {
+	if e.Kind == EntryNoted && topic.Of(e.NoteTopic).NeedsDeployment {
 		kind = EntryStepReported // these notes are about an event
 	}
 	switch {
@@ -338,7 +337,7 @@ func (e Entry) OutdatesEarlierNotifications() bool {
 	case EntryWatchOpened, EntryRulingChanged, EntryRollbackDecided, EntryRollbackEnded, EntryRollbackVerification, EntryWatchClosed:
 		return true
 	case EntryNoted:
-		return slices.Contains([]NoteTopic{NoteTopicVersionKeptByVotes, NoteTopicQuestionUnanswered, NoteTopicQuestionUndelivered, NoteTopicBreachOverDuringQuestion, NoteTopicAutoRollbackRescheduled, NoteTopicFalseAlarm, NoteTopicAccepted}, e.NoteTopic)
+		return topic.Of(e.NoteTopic).OutdatesEarlier
 	default:
 		return false
 	}

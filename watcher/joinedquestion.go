@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // JoinedQuestionState is what has become of the question that a watch has joined.
@@ -48,13 +49,10 @@ func (w *Watch) mustAskAgain(in LaneInput) bool {
 		!q.HasVoteForChoice(authority.ChoiceKeepVersion) && w.isQuestionOverdue(in.Now)
 }
 
-// notesAboutOpenQuestion would page for each of the watches that share a question.
-var notesAboutOpenQuestion = []NoteTopic{NoteTopicQuestionUnanswered, NoteTopicQuestionUndelivered, NoteTopicBreachOverDuringQuestion}
-
 // findWatchThatPagesInstead returns the joined watch if it pages for what the entry says, or 0. In an outage it
 // stands for all even after its question has ended, because there may be thousands, and silence rolls back none.
 func (w *Watch) findWatchThatPagesInstead(e Entry, in LaneInput) uint64 {
-	isAboutQuestion := e.Kind == EntryRemindedOrEscalated || slices.Contains(notesAboutOpenQuestion, e.NoteTopic)
+	isAboutQuestion := e.Kind == EntryRemindedOrEscalated || topic.Of(e.NoteTopic).IsAboutQuestion
 	if !isAboutQuestion || w == nil || w.LinkedQuestion == nil || len(w.Plan.NotificationChannels.ChatChannels) == 0 {
 		return 0
 	}

@@ -7,10 +7,9 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/proposal"
-	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // NextEntry is the state machine: it returns the entry to write now, or false. Call it again
@@ -26,7 +25,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 				e.WatchSeq = l.OpenWatch.Seq
 			}
 			e.PagedByWatchSeq = cmp.Or(e.PagedByWatchSeq, l.OpenWatch.findWatchThatPagesInstead(e, in))
-			e.MustBeUnderstood = MustUnderstandEntryKinds[e.Kind] || mustUnderstandNoteTopics[e.NoteTopic]
+			e.MustBeUnderstood = MustUnderstandEntryKinds[e.Kind] || topic.Of(e.NoteTopic).MustBeUnderstood
 			if e.endsOwnOrSupersededWatch() {
 				e.Evaluations = l.finalEvaluations(in, e.Outcome)
 				ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
@@ -114,12 +113,6 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 // MustUnderstandEntryKinds are the kinds of entries that change what Bakewatch may do. See Entry.MustBeUnderstood.
 var MustUnderstandEntryKinds = map[EntryKind]bool{
 	EntryWatchOpened: true, EntryStepReported: true, EntryRulingChanged: true, EntryVoted: true, EntryRemindedOrEscalated: true, EntryBudgetCharged: true, EntryRollbackDecided: true, EntryRollbackIntended: true, EntryRollbackEnded: true, EntryRollbackVerification: true, EntryWatchClosed: true,
-}
-
-// mustUnderstandNoteTopics are the topics of notes that change it too.
-var mustUnderstandNoteTopics = map[NoteTopic]bool{
-	NoteTopicNewerDeploymentWaits: true, NoteTopicNewerDeploymentCancelled: true, NoteTopicBakeExtended: true, NoteTopicVersionKeptByVotes: true, NoteTopicQuestionUnanswered: true, NoteTopicQuestionUndelivered: true, NoteTopicFalseAlarm: true, NoteTopicRollbackFloorLifted: true,
-	NoteTopicRollbackWaits: true, NoteTopicAccepted: true, NoteTopicUnaccepted: true, deployed.Marked: true, deployed.MarkedTooLate: true, rename.Topic: true,
 }
 
 // UnfinishedRollbackGrant returns the grant for a rollback that was intended and hasn't ended. It is the

@@ -1,6 +1,6 @@
 package watcher
 
-// NoteTopic says what a `noted` entry is about.
+// NoteTopic says what a `noted` entry is about. Each has a row in watcher/internal/topic.
 type NoteTopic string
 
 // The topics of notes.

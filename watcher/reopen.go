@@ -2,13 +2,13 @@ package watcher
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // A version can still be rolled back after its watch has ended. A new watch then stands for the ended one. It judges
@@ -144,13 +144,9 @@ func (l Lane) closeReopenedWatch(now time.Time) Entry {
 	return l.newWatchClosedEntry(now, OutcomeCancelled, fmt.Sprintf("No rollback was decided, so all stays as it was after watch %d.", l.OpenWatch.reopens.WatchSeq))
 }
 
-func mayPageAfterEnd(e Entry) bool {
-	return slices.Contains([]NoteTopic{NoteTopicTrafficHarm, NoteTopicRollbackUndone, NoteTopicRestUnknown, NoteTopicReleaseEnded, NoteTopicGit, deployed.MarkedTooLate}, e.NoteTopic)
-}
-
 // withEndedWatch completes an entry that closes the watch, or comes after its end.
 func (l Lane) withEndedWatch(e Entry) Entry {
-	if ended := l.Ledger.Ended; ended != nil && ended.WatchSeq == e.NotedEndedWatchSeq && mayPageAfterEnd(e) {
+	if ended := l.Ledger.Ended; ended != nil && ended.WatchSeq == e.NotedEndedWatchSeq && topic.Of(e.NoteTopic).MayPageAfterEnd {
 		e.DeployedText = deployed.Describe(ended.Deployment, deployed.Change{}, e.At.UTC())
 		if past, _ := l.Ledger.lastWatchOf(ended.Deployment.Version); past.BreachedRuleName != "" && past.Reason != "" {
 			e.DeployedText += " Its watch ended with: " + rules.FirstSentenceWithoutPeriod(past.Reason) + "."

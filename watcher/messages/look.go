@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 	"github.com/bakewatch/bakewatch/watcher/plot"
 )
 
@@ -41,19 +42,19 @@ func describeOffer(offer watcher.RollbackOffer) string {
 
 // newFollowUpMessage is about what was open when a watch ended.
 func newFollowUpMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
-	m, to := newMessageWithCommonFields(nil, e), levelAndAudiencesByNoteTopic[e.NoteTopic]
+	m, row := newMessageWithCommonFields(nil, e), topic.Of(e.NoteTopic)
 	headline, figures := SplitFirstSentence(e.Text)
-	m.Version, m.Level = e.Offer.From, to.level
+	m.Version, m.Level = e.Offer.From, row.Level
 	addPageLines(&m, figures...)
 	if e.NoteTopic == watcher.NoteTopicTrafficHarm {
 		m.Title, m.IncidentState = formatTitleWithDeployment(&m, ": %s", headline), actions.AttentionNeeded
 		addWholeLine(&m, e.DeployedText)
 		addPageLines(&m, "Its watch saw too little to find this. Something else may be the cause, and Bakewatch won't roll back by itself.", e.Offer.Doubt, describeOffer(*e.Offer))
-		return m, to.audiences
+		return m, row.To
 	}
 	m.Title, m.IncidentState = fmt.Sprintf("%s (%s): %s", m.Service, m.Environment, headline), actions.AttentionResolved
 	if e.Recovery == serving.Unchanged {
 		addPageLines(&m, m.Version+" is still quarantined, although its rollback didn't help. Check that it has damaged no data.", describeHowToClear(&m))
 	}
-	return m, to.audiences
+	return m, row.To
 }

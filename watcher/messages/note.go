@@ -11,77 +11,10 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
-	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
-
-var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
-	level     actions.MessageLevel
-	audiences []actions.Audience
-}{
-	watcher.NoteTopicNoPlan:                   {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicStoreDamaged:             {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicStoreRestored:            {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicOutdatedEvent:            {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicNewerDeploymentWaits:     {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicNewerDeploymentCancelled: {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicRollbackJobUnclear:       {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicDeployedUnready:          {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicRolledBackElsewhere:      {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicElsewhereLifted:          {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicDeploymentFailed:         {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicRollbackFloorLifted:      {actions.LevelInfo, chatAudienceOnly},
-	rename.Topic:                              {actions.LevelInfo, chatAudienceOnly},
-	deployed.Contradicted:                     {actions.LevelWarning, chatAudienceOnly},
-	deployed.Marked:                           {actions.LevelInfo, chatAudienceOnly},
-	deployed.MarkedTooLate:                    {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicMetricsLost:              {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicMetricsBack:              {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicRolloutSlow:              {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicGraveHarm:                {actions.LevelUrgent, pageAndChatAudiences},
-	serving.TopicWorse:                        {actions.LevelUrgent, pageAndChatAudiences},
-	serving.TopicCannotYet:                    {actions.LevelInfo, chatAudienceOnly},
-	serving.TopicTotals:                       {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicGraveHarmOver:            {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicTrafficHarm:              {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicTroubleOver:              {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicTask:                     {actions.LevelWarning, chatAudienceOnly},
-	callers.Topic:                             {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicTargetFound:              {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicVersionMatched:           {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicVersionDiscovered:        {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicClockStepped:             {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicLiveVersionDiffers:       {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicLiveVersionMatches:       {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicRollbackUndone:           {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicRollbackInterrupted:      {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicRollbackStalled:          {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicRollbackStuck:            {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicRollbackLate:             {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicReleaseEnded:             {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicReleaseRest:              {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicRestUnknown:              {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
-	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicVersionKeptByVotes:       {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicQuestionUnanswered:       {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicQuestionUndelivered:      {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicLaneSuspendedAfterPanics: {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicBreachOverDuringQuestion: {actions.LevelGood, pageAndChatAudiences},
-	watcher.NoteTopicAutoRollbackRescheduled:  {actions.LevelUrgent, pageAndChatAudiences},
-	watcher.NoteTopicFalseAlarm:               {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicAccepted:                 {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicAcceptVote:               {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicUnaccepted:               {actions.LevelInfo, chatAudienceOnly},
-	watcher.NoteTopicAcceptIgnored:            {actions.LevelWarning, chatAudienceOnly},
-}
 
 func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	if e.Proposal != nil {
@@ -93,8 +26,8 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	if len(e.OwnSigns) > 0 && e.watchAfter != nil {
 		return renderOwnSigns(m, e)
 	}
-	to, known := levelAndAudiencesByNoteTopic[e.NoteTopic]
-	if !known || e.Text == "" {
+	row := topic.Of(e.NoteTopic)
+	if row.To == nil || e.Text == "" {
 		return nil
 	}
 	headline, rest := SplitFirstSentence(e.Text)
@@ -103,17 +36,17 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	if strings.Contains(headline, m.Version) {
 		subject.Version = ""
 	}
-	m.Level, m.Title = to.level, formatTitleWithDeployment(&subject, ": %s", headline)
-	if e.watchAfter != nil && to.level == actions.LevelUrgent {
+	m.Level, m.Title = row.Level, formatTitleWithDeployment(&subject, ": %s", headline)
+	if e.watchAfter != nil && row.Level == actions.LevelUrgent {
 		fillPageOfNote(m, e)
 	} else {
 		addWholeLine(m, joinSentences(rest...))
-		if to.level == actions.LevelUrgent {
+		if row.Level == actions.LevelUrgent {
 			addBackgroundOfNote(m, e)
 		}
 	}
 	addPageLines(m, adviseOnNote(m, e.Entry))
-	return to.audiences
+	return row.To
 }
 
 // causeVerdict finds the first sentence of an attribution, which a note has only as text.

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // IsPage reports whether the message about an entry goes to the pagers of the watch that is open before it.
@@ -68,14 +69,16 @@ func addGraveHarm(m *actions.Message, e messageContext, figures []string) {
 
 // ListTopics returns those of the messages about a watch, sorted.
 func ListTopics() []string {
-	topics := []string{string(watcher.NoteTopicOwnSigns), string(watcher.NoteTopicGit), string(watcher.NoteTopicRollbackWaits), string(watcher.NoteTopicLaterLook)}
+	var topics []string
 	for kind := range renderersByEntryKind {
 		if kind != watcher.EntryNoted {
 			topics = append(topics, string(kind))
 		}
 	}
-	for topic := range levelAndAudiencesByNoteTopic {
-		topics = append(topics, string(topic))
+	for name, row := range topic.All() {
+		if row.To != nil || row.HasOwnMessage {
+			topics = append(topics, name)
+		}
 	}
 	slices.Sort(topics)
 	return slices.Compact(topics)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // MayAskOrPage reports whether the entry's message can be a question or a page. It doesn't know the
@@ -21,7 +22,7 @@ func MayAskOrPage(e watcher.Entry) bool {
 	case watcher.EntryWatchOpened:
 		return e.Text != ""
 	case watcher.EntryNoted:
-		return e.PagedByWatchSeq == 0 && slices.Contains(levelAndAudiencesByNoteTopic[e.NoteTopic].audiences, actions.AudiencePage)
+		return e.PagedByWatchSeq == 0 && slices.Contains(topic.Of(e.NoteTopic).To, actions.AudiencePage)
 	case watcher.EntryNotificationDeliveryEnded:
 		return e.NotificationDelivery != nil && e.NotificationDelivery.FailureReason != "" && !e.NotificationDelivery.IsAboutCandidate
 	case watcher.EntryCandidatePrepared:
@@ -35,12 +36,9 @@ func MayAskOrPage(e watcher.Entry) bool {
 	}
 }
 
-// summarizedNoteTopics are the notes that events can cause for any made-up service.
-var summarizedNoteTopics = []watcher.NoteTopic{watcher.NoteTopicNoPlan, watcher.NoteTopicOutdatedEvent, watcher.NoteTopicRollbackFloorLifted}
-
 // BelongsInSummary reports whether the entry is about an event that concerns no watch.
 func BelongsInSummary(e watcher.Entry) bool {
-	return e.Kind == watcher.EntryNoted && e.WatchSeq == 0 && slices.Contains(summarizedNoteTopics, e.NoteTopic)
+	return e.Kind == watcher.EntryNoted && e.WatchSeq == 0 && topic.Of(e.NoteTopic).IsSummarized
 }
 
 const maxNotesListedInSummary = 10

@@ -17,6 +17,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
+// Topic is that of a step's note.
+type Topic string
+
 // The topics of the notes.
 const (
 	Starts  = "control-starts"
@@ -70,8 +73,9 @@ type Facts struct {
 
 // Step is a note, and the control after it.
 type Step struct {
-	Topic, Text string
-	Run         control.Run
+	Topic Topic
+	Text  string
+	Run   control.Run
 }
 
 // Next returns the step to journal now, or false.

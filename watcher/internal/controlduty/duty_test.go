@@ -54,7 +54,7 @@ func takeSteps(t *testing.T, duty *Duty, f Facts) (topics []string) {
 		if len(step.Text) > 1000 || strings.Contains(step.Text, "\n") {
 			t.Errorf("%s doesn't fit into a page", step.Topic)
 		}
-		duty.Run, topics = step.Run, append(topics, step.Topic)
+		duty.Run, topics = step.Run, append(topics, string(step.Topic))
 	}
 	return topics
 }
