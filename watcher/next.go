@@ -18,33 +18,46 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 	if l.SuspendedReason != "" {
 		return Entry{}, false
 	}
-	for _, transition := range nextEntryFuncs {
-		if e, ok := transition(l, in); ok {
-			e.SchemaVersion, e.Lane, e.At, e.Seq, e.PreviousLaneEntryHash = EntrySchemaVersion, l.ID, in.Now, l.LastEntrySeq, l.LastEntryHash
-			if l.OpenWatch != nil && e.Kind != EntryWatchOpened && e.Kind != EntryCandidatePrepared {
-				e.WatchSeq = l.OpenWatch.Seq
-			}
-			e.PagedByWatchSeq = cmp.Or(e.PagedByWatchSeq, l.OpenWatch.findWatchThatPagesInstead(e, in))
-			e.MustBeUnderstood = MustUnderstandEntryKinds[e.Kind] || topic.Of(e.NoteTopic).MustBeUnderstood
-			if e.endsOwnOrSupersededWatch() {
-				e.Evaluations = l.finalEvaluations(in, e.Outcome)
-				ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
-				if e.Kind == EntryWatchClosed && e.Outcome != OutcomeSuperseded { // a replacement has its record already
-					ledger = recordEndedWatch(l, ledger, in, successor{})
-				}
-				ledger = withEffects(ledger, l, in, e)
-				e.Ledger = &ledger
-			}
-			e = l.withTotals(e, in)
-			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(withRoute(l.OpenWatch, l.withCurrentFigures(e, in))))), true
+	for _, try := range transitions {
+		if e, ok := try(l, in); ok {
+			return l.completeEntry(e, in), true
 		}
 	}
 	return Entry{}, false
 }
 
-// nextEntryFuncs are tried in this order. What happened outside is recorded first, then what
-// follows from it, then what the rules say, then information for people.
-var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
+// completeEntry adds what no single transition has to know of.
+func (l Lane) completeEntry(e Entry, in LaneInput) Entry {
+	e.SchemaVersion, e.Lane, e.At, e.Seq, e.PreviousLaneEntryHash = EntrySchemaVersion, l.ID, in.Now, l.LastEntrySeq, l.LastEntryHash
+	if l.OpenWatch != nil && e.Kind != EntryWatchOpened && e.Kind != EntryCandidatePrepared {
+		e.WatchSeq = l.OpenWatch.Seq
+	}
+	e.PagedByWatchSeq = cmp.Or(e.PagedByWatchSeq, l.OpenWatch.findWatchThatPagesInstead(e, in))
+	e.MustBeUnderstood = MustUnderstandEntryKinds[e.Kind] || topic.Of(e.NoteTopic).MustBeUnderstood
+	if e.endsOwnOrSupersededWatch() {
+		e.Evaluations = l.finalEvaluations(in, e.Outcome)
+		ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
+		if e.Kind == EntryWatchClosed && e.Outcome != OutcomeSuperseded { // a replacement has its record already
+			ledger = recordEndedWatch(l, ledger, in, successor{})
+		}
+		ledger = withEffects(ledger, l, in, e)
+		e.Ledger = &ledger
+	}
+	e = l.withTotals(e, in)
+	e = l.withCurrentFigures(e, in)
+	e = withRoute(l.OpenWatch, e)
+	e = l.withEndedWatch(e)
+	e = l.withReportsInLedger(e)
+	return l.withCandidates(e)
+}
+
+// A transition returns the entry that the input calls for, or false.
+type transition func(Lane, LaneInput) (Entry, bool)
+
+// transitions are tried in this order, and the first entry wins.
+var transitions = slices.Concat(whatHappenedOutside, whatFollows, whatRulesSay, informationForPeople)
+
+var whatHappenedOutside = []transition{
 	newHeritageNote,
 	Lane.newClockStepNote,
 	Lane.newUndoCheckClockStepNote,
@@ -69,6 +82,9 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newDamageClearedNote,
 	Lane.newVoteOrRefusalEntry,
 	Lane.newRefusedLateOrderNote,
+}
+
+var whatFollows = []transition{
 	newControlStepNote,                    // before a rollback begins, and before the ruling on what it has shown
 	Lane.newWatchClosedAfterRollbackEntry, // failed, unknown or verified
 	Lane.newRollbackIntentEntry,
@@ -81,6 +97,9 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newQuestionOutcomeOrEscalationEntry, // answered or timed out
 	Lane.newReopenedWatchEndEntry,
 	Lane.newVoterReminderEntryIfDue,
+}
+
+var whatRulesSay = []transition{
 	Lane.newBreachRulingEntry,
 	newHeldPageEntry,
 	Lane.newGraveHarmNote,
@@ -88,6 +107,9 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newWatchEndOrBakeExtensionEntry,
 	newControlStartNote,
 	Lane.newMissingDataOrSlowRolloutEntry,
+}
+
+var informationForPeople = []transition{
 	Lane.newCompanionInMetricsEntry,
 	Lane.newVersionMatchNote,
 	Lane.newControlFoundNote,
