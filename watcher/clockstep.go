@@ -2,7 +2,6 @@ package watcher
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -47,10 +46,7 @@ func (l Lane) newUndoCheckClockStepNote(in LaneInput) (Entry, bool) {
 func (l Ledger) withClockStep(by time.Duration) Ledger {
 	l = l.withHistory(l.History().WithClockStep(min(by, 0)))
 	shiftTimes(min(by, 0), &l.LiveSince)
-	if i := len(l.PastWatches) - 1; i >= 0 {
-		l.PastWatches = slices.Clone(l.PastWatches)
-		shiftTimes(by, &l.PastWatches[i].RolledBackAt, &l.PastWatches[i].UndoCheckEndsAt)
-	}
+	l = l.withLastWatch(func(p *PastWatch) { shiftTimes(by, &p.RolledBackAt, &p.UndoCheckEndsAt) })
 	return l
 }
 

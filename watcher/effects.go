@@ -43,11 +43,10 @@ func describeChanges(p PastWatch) string {
 
 // FindWatchToLookAt returns the ended watch of a release that is still live, or nil.
 func FindWatchToLookAt(l *Lane) *PastWatch {
-	ended, past := l.Ledger.Ended, l.Ledger.PastWatches
-	if l.OpenWatch != nil || ended == nil || len(past) == 0 || ended.IsRollbackDeployment || l.ID.FeatureFlag != "" || l.SuspendedReason != "" {
+	ended, last := l.Ledger.Ended, l.Ledger.lastWatch()
+	if l.OpenWatch != nil || ended == nil || last == nil || ended.IsRollbackDeployment || l.ID.FeatureFlag != "" || l.SuspendedReason != "" {
 		return nil
 	}
-	last := &past[len(past)-1]
 	if last.Changes == nil || last.Version != l.Ledger.LastKnownLiveVersion() {
 		return nil
 	}
@@ -73,7 +72,7 @@ func newLookNote(l Lane, in LaneInput) (Entry, bool) {
 }
 
 func applyLook(l *Lane, e Entry) {
-	if past := l.Ledger.PastWatches; e.Look != nil && len(past) > 0 && past[len(past)-1].WatchSeq == e.NotedEndedWatchSeq {
-		l.Ledger = withChanges(l.Ledger, past[len(past)-1].Changes.After(e.Look.Result))
+	if last := l.Ledger.lastWatch(); e.Look != nil && last != nil && last.WatchSeq == e.NotedEndedWatchSeq {
+		l.Ledger = withChanges(l.Ledger, last.Changes.After(e.Look.Result))
 	}
 }

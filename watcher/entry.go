@@ -345,8 +345,8 @@ func (e Entry) OutdatesEarlierNotifications() bool {
 
 // SupersededWatchSeq returns the sequence of the watch that this `opened` entry ended, or 0.
 func (e Entry) SupersededWatchSeq() uint64 {
-	if e.Kind != EntryWatchOpened || e.Outcome == "" || e.Ledger == nil || len(e.Ledger.PastWatches) == 0 {
+	if e.Kind != EntryWatchOpened || e.Outcome == "" || e.Ledger == nil || e.Ledger.lastWatch() == nil {
 		return 0
 	}
-	return e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1].WatchSeq
+	return e.Ledger.lastWatch().WatchSeq
 }

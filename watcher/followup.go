@@ -20,10 +20,10 @@ const (
 
 // FindMatterToFollowUp returns what is open about the lane's last watch.
 func FindMatterToFollowUp(l *Lane, now time.Time) followup.Matter {
-	if l.OpenWatch != nil || len(l.Ledger.PastWatches) == 0 || l.ID.FeatureFlag != "" || l.SuspendedReason != "" {
+	last := l.Ledger.lastWatch()
+	if l.OpenWatch != nil || last == nil || l.ID.FeatureFlag != "" || l.SuspendedReason != "" {
 		return followup.None
 	}
-	last := &l.Ledger.PastWatches[len(l.Ledger.PastWatches)-1]
 	age := now.Sub(last.ClosedAt)
 	isBack := last.Outcome == OutcomeRolledBack && last.AttemptedRollbackTarget == l.Ledger.expectedVersion()
 	wasUnjudged := last.Outcome == OutcomeUndecided && last.BreachedRuleName == "" && !last.Record.IsUnhealthy()
@@ -42,7 +42,7 @@ func FindMatterToFollowUp(l *Lane, now time.Time) followup.Matter {
 // NewFollowUpQuestion says which times are healthy, and which had the trouble.
 func NewFollowUpQuestion(l *Lane, plan *rules.Plan) target.Question {
 	past := l.Ledger.PastWatches
-	last := past[len(past)-1]
+	last := l.Ledger.lastWatch()
 	deployedAt := past[slices.IndexFunc(past, last.continues)].OpenedAt
 	q := target.Question{
 		Record:     target.Record{DeployedAt: cmp.Or(last.RolledBackAt, last.ClosedAt), At: last.ClosedAt},
@@ -86,13 +86,4 @@ func applyFollowUp(l *Lane, e Entry) {
 	if e.NoteTopic == NoteTopicTroubleOver || e.NoteTopic == NoteTopicTrafficHarm || e.NoteTopic == noteTopicServedWell {
 		l.Ledger = l.Ledger.withLastWatch(func(p *PastWatch) { p.IsFollowedUp = true })
 	}
-}
-
-// withLastWatch changes a copy of the last past watch, if there is one.
-func (l Ledger) withLastWatch(change func(*PastWatch)) Ledger {
-	if len(l.PastWatches) > 0 {
-		l.PastWatches = slices.Clone(l.PastWatches)
-		change(&l.PastWatches[len(l.PastWatches)-1])
-	}
-	return l
 }

@@ -55,8 +55,8 @@ func (l Ledger) toCopiedName(id rules.LaneID) copiedName {
 	for _, floor := range l.rollbackFloorHistory() {
 		name.Floors = append(name.Floors, floor.Version)
 	}
-	if len(l.PastWatches) > 0 {
-		name.LastWatch = l.PastWatches[len(l.PastWatches)-1].WatchSeq
+	if last := l.lastWatch(); last != nil {
+		name.LastWatch = last.WatchSeq
 	}
 	return name
 }

@@ -75,8 +75,8 @@ func (l Lane) newestWatch(now time.Time) PastWatch {
 	if w := l.OpenWatch; w != nil {
 		return w.toPastWatch(now, w.outcomeIfSupersededNow(), "")
 	}
-	if past := l.Ledger.PastWatches; len(past) > 0 {
-		return past[len(past)-1]
+	if last := l.Ledger.lastWatch(); last != nil {
+		return *last
 	}
 	return PastWatch{}
 }

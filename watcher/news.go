@@ -164,8 +164,9 @@ func findPageToLeave(w *Watch) attention.LeftPage {
 }
 
 func findLeftTrouble(l Ledger, now time.Time) attention.LeftPage {
-	row, p := l.findLastWord(l.predecessor())
-	if row.Record == nil || row.Record.Harm == "" || !l.DidWatchEndBadly(p) || now.Sub(p.Page.At) > incidentMemory {
+	word := l.findLastWord(l.predecessor())
+	p := word.watch
+	if word.Record == nil || word.Record.Harm == "" || !l.DidWatchEndBadly(p) || now.Sub(p.Page.At) > incidentMemory {
 		return attention.LeftPage{}
 	}
 	return p.Page

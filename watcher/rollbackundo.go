@@ -96,9 +96,8 @@ func describeUndo(p PastWatch, firstSeenAt time.Time) string {
 // withRollbackUndone makes the bad version live again. If its watch has ended, it corrects the outcome.
 func (l Ledger) withRollbackUndone(undone PastWatch, reason string, at time.Time) Ledger {
 	l = l.withVersionBack(undone.Version, at).withUnclearLiveVersion()
-	if i := len(l.PastWatches) - 1; i >= 0 && l.PastWatches[i].WatchSeq == undone.WatchSeq {
-		l.PastWatches = slices.Clone(l.PastWatches)
-		l.PastWatches[i].Outcome, l.PastWatches[i].Reason = OutcomeRollbackFailed, reason
+	if last := l.lastWatch(); last != nil && last.WatchSeq == undone.WatchSeq {
+		l = l.withLastWatch(func(p *PastWatch) { p.Outcome, p.Reason = OutcomeRollbackFailed, reason })
 	}
 	return l
 }

@@ -117,7 +117,8 @@ func (l Ledger) listEarlierVersions(d rules.Deployment) (all []target.Version) {
 func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 	v := target.Version{Name: t.version, Barred: l.describeSuspicion(t.version)}
 	isHealthy, hasServedWell := l.isHealthy(v.Name), l.History().Has(history.ServedWell, v.Name)
-	record, hasRecord := l.recordOf(t)
+	word := l.findLastWord(v.Name)
+	record, hasRecord := word.toRecord(l, t)
 	switch {
 	case hasRecord && isHealthy && record.HadPassed: // later trouble needn't be its own
 		v.Unconfirmed = record.DescribeDoubtOfRecovery(v.Name)
@@ -130,12 +131,12 @@ func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 		}
 		v = record.Describe(v)
 	case isHealthy:
-		if l.DidLastWatchOfVersionEndBadly(v.Name) {
+		if word.wasWatched && l.DidWatchEndBadly(word.newest) {
 			v.Unconfirmed = v.Name + " was degraded itself when it was deployed last."
 		}
-	case l.didNotServe(v.Name):
+	case word.newest.DidNotServe && !word.newest.IsFalseAlarm:
 		v.Barred = cmp.Or(v.Barred, v.Name+" was announced, but didn't serve its users.")
-	case l.hasWatchedVersion(v.Name):
+	case word.wasWatched:
 		v.Against = v.Name + " never passed here."
 	case v.Name == d.PreviousVersion && d.WasPreviousHealthy, hasServedWell && (!t.until.IsZero() || v.Name == l.predecessor()):
 		return v
@@ -166,8 +167,17 @@ func (l Ledger) describeSuspicion(version string) string {
 	return l.guardAgainstBadCommit(authority.RollbackTarget{Version: version}).MissingReason
 }
 
-// findLastWord returns the row that says how a version did, and its watch. A cancelled rollout counts only if there is no other.
-func (l Ledger) findLastWord(version string) (found history.Row, watch PastWatch) {
+// lastWord is the row that says how a version did, with its watch.
+type lastWord struct {
+	history.Row
+	watch      PastWatch
+	newest     PastWatch // the version's last watch, also if it was cancelled, or the history has forgotten it
+	wasWatched bool
+}
+
+// findLastWord counts a cancelled rollout only if there is no other.
+func (l Ledger) findLastWord(version string) (found lastWord) {
+	found.newest, found.wasWatched = l.lastWatchOf(version)
 	for _, r := range l.History() {
 		if r.Version != version || r.Watch == 0 && r.Record == nil {
 			continue
@@ -175,24 +185,27 @@ func (l Ledger) findLastWord(version string) (found history.Row, watch PastWatch
 		p, _ := findFirst(l.PastWatches, func(p PastWatch) bool { return p.WatchSeq == r.Watch && p.Version == version })
 		isWithdrawn := p.Outcome == OutcomeCancelled && r.Record != nil && r.Record.IsPartial
 		if found.Version == "" || !isWithdrawn {
-			found, watch = r, p
+			found.Row, found.watch = r, p
 		}
 	}
-	return found, watch
+	return found
 }
 
-// recordOf counts harm as kept if people have accepted it, called it a false alarm, or have gone back to it since.
 func (l Ledger) recordOf(t tenure) (target.Record, bool) {
-	row, watch := l.findLastWord(t.version)
-	if row.Record == nil {
+	return l.findLastWord(t.version).toRecord(l, t)
+}
+
+// toRecord counts harm as kept if people have accepted it, called it a false alarm, or have gone back to it since.
+func (w lastWord) toRecord(l Ledger, t tenure) (target.Record, bool) {
+	if w.Record == nil {
 		return target.Record{}, false
 	}
-	record := *row.Record
+	record := *w.Record
 	if t.knownBy == history.Rollback && record.At.Before(t.from) {
 		record.IsPartial, record.WasBrief, record.IsFixed = false, false, false
 		return record.Kept(), true
 	}
-	if watch.IsFalseAlarm || isFindingAccepted(l, watch, record.Rule) {
+	if w.watch.IsFalseAlarm || isFindingAccepted(l, w.watch, record.Rule) {
 		return record.Kept(), true
 	}
 	return record, true

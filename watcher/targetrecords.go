@@ -36,8 +36,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	if w.RollbackDecision != nil || w.reopens != nil {
 		return ledger
 	}
-	ledger.PastWatches = slices.Clone(ledger.PastWatches)
-	past := &ledger.PastWatches[len(ledger.PastWatches)-1]
+	past := *ledger.lastWatch()
 	seen := describeWatch(l, in, newer)
 	seen.HasServed = seen.HasServed || past.hasPassed()
 	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.predecessor(), IsOfShadow: past.Record.PassedOnlyInShadow()}.WithWatch(seen)
@@ -70,7 +69,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 		past.IsUnproven = !wouldPass(w, seen.Evaluations) || record.At.Sub(seen.LiveAt) < target.StartTime
 		ledger = ledger.withMark(history.Healthy, past.Version)
 	}
-	return ledger.withRecordOfWatch(*past, &record)
+	return ledger.withLastWatch(func(p *PastWatch) { *p = past }).withRecordOfWatch(past, &record)
 }
 
 // findHiddenHarm returns the symptom of trouble that all instances were replaced after, where no label says by what.
@@ -98,7 +97,7 @@ func (w *Watch) followHarm(evaluations []rules.Evaluation) {
 
 func describeWatch(l Lane, in LaneInput, newer successor) target.Watch {
 	w := l.OpenWatch
-	before, _ := l.Ledger.findLastWord(l.Ledger.predecessor())
+	before := l.Ledger.findLastWord(l.Ledger.predecessor())
 	seen := target.Watch{
 		Plan: w.Plan, Evaluations: lastMeasurements(l, in), LiveAt: w.BakeStartedAt, EndedAt: cmp.Or(newer.OccurredAt, in.Now),
 		FollowsHarm: before.Record != nil && before.Record.Harm != "",
@@ -204,7 +203,7 @@ func guessRecord(p PastWatch) *target.Record {
 
 // findRowToRecord returns the row that speaks for the version, or else the last in which it served.
 func (l Ledger) findRowToRecord(version string) history.Row {
-	if row, _ := l.findLastWord(version); row.Version != "" {
+	if row := l.findLastWord(version).Row; row.Version != "" {
 		return row
 	}
 	return l.History().Last(func(r history.Row) bool { return r.Version == version && r.HasServed() })
@@ -243,7 +242,7 @@ func (l Ledger) withoutTargetFixedBy(d rules.Deployment) Ledger {
 }
 
 func (l Ledger) withFixedVersion(version string) Ledger {
-	if row, _ := l.findLastWord(version); row.Record != nil {
+	if row := l.findLastWord(version).Row; row.Record != nil {
 		fixed := *row.Record
 		fixed.IsFixed = true
 		l = l.withRecord(version, fixed)

@@ -63,9 +63,9 @@ func outcomeNeedsNoAttention(e messageContext) bool {
 // about it, or nil.
 func findSupersededWatch(e watcher.Entry) *actions.SupersededWatch {
 	settled := []watcher.WatchOutcome{watcher.OutcomeSuperseded, watcher.OutcomeRolledBack, watcher.OutcomeKeptByVotes}
-	if e.Kind != watcher.EntryWatchOpened || e.Ledger == nil || len(e.Ledger.PastWatches) == 0 || !slices.Contains(settled, e.Outcome) {
+	last := endedWatch(e)
+	if e.Kind != watcher.EntryWatchOpened || last.Outcome == "" || !slices.Contains(settled, e.Outcome) {
 		return nil
 	}
-	last := e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1]
 	return &actions.SupersededWatch{WatchID: strconv.FormatUint(last.WatchSeq, 10), Version: last.Version}
 }
