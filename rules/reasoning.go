@@ -21,6 +21,8 @@ type GraveHarm struct {
 	Since time.Time `json:"since"`
 	// IsDue is false while it may be a blip or a usual start. Nothing passes even then.
 	IsDue bool `json:"due,omitempty"`
+	// IsSinceRollback means that it began after a rollback had begun. The journal has a topic of its own for that.
+	IsSinceRollback bool `json:"-"`
 }
 
 // MustPage is false for nil.

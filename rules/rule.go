@@ -40,6 +40,8 @@ type Evaluation struct {
 	// Limit: 3%."
 	Reason string `json:"why"`
 	Sign   Sign   `json:"sign,omitempty"`
+	// Symptom tells apart the breaches of the rule on pods, such as "crashed" and "can't pull the image".
+	Symptom string `json:"symptom,omitempty"`
 	// Harm is a sentence if the rule can be the second witness for work that has stopped.
 	Harm string `json:"-"`
 	// Latency has sentences with the percentile of a latency rule that doubts the version. Rules don't set it.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // applyDamagedEntry assumes the worst about an entry whose content is lost. The lane isn't suspended: its next
@@ -51,7 +52,7 @@ func (l Ledger) doubtTargetAfterDamage(target authority.RollbackTarget) authorit
 		return target
 	}
 	doubt := l.doubtAfterDamage()
-	if !strings.HasPrefix(target.DoubtReason, doubt) {
+	if !phrase.BeginsWith(target.DoubtReason, doubt) {
 		target.DoubtReason = strings.TrimSpace(doubt + " " + target.DoubtReason)
 	}
 	return target

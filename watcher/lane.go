@@ -78,7 +78,7 @@ type Watch struct {
 	LastBreachEndedAt          time.Time         // zero: no breach has ended
 	breachFadedAt              time.Time         // since then, the journaled verdicts lack the ruling's breach
 	trouble                    pastTrouble
-	withheldRollback           string             // says in shadow mode that a breach would have been rolled back
+	withheldRollback           objection          // says in shadow mode that a breach would have been rolled back
 	harmSeen                   []rules.Evaluation // at the last ruling that had any
 	accepted                   watchAcceptances
 	Question                   *authority.Question

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // The topics of notes about the store.
@@ -79,7 +81,7 @@ func applyLossNoteToLane(l *Lane, e Entry) {
 		l.Ledger.DamagedEntrySeq, l.DamageReason, l.WasDamageReported = 0, "", false
 		l.Ledger.RestoredAt = time.Time{}
 		newOpenWatchApplier(func(w *Watch, _ Entry) {
-			w.RollbackTarget.DoubtReason = strings.TrimSpace(strings.TrimPrefix(w.RollbackTarget.DoubtReason, doubt))
+			w.RollbackTarget.DoubtReason = strings.TrimSpace(phrase.After(w.RollbackTarget.DoubtReason, doubt))
 		})(l, e)
 	default:
 	}

@@ -2,12 +2,12 @@ package watcher
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -33,7 +33,7 @@ func (t pastTrouble) with(w *Watch, evaluations []rules.Evaluation) pastTrouble 
 			continue
 		}
 		if t.symptom == "" || !guard.HasEnded(e.Reasoning) {
-			t.symptom = target.FirstSentence(strings.TrimPrefix(e.Reason, "Earlier: "))
+			t.symptom = target.FirstSentence(phrase.WithoutEarlier(e.Reason))
 		}
 		comesBack := e.Reasoning != nil && e.Reasoning.ComesBack && !guard.HasOtherCause(e.Reasoning)
 		t.isOwn = t.isOwn || comesBack || sparedOldVersion(w, e)

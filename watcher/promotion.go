@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -153,7 +154,7 @@ func (v WatchView) describeStatus() string {
 		sentences = append(sentences, v.Reason)
 	}
 	for _, e := range v.Evaluations {
-		if e.Verdict != rules.VerdictHealthy && !isQuiet(v.Plan, e) && (e.Reason == "" || !strings.Contains(v.Reason, e.Summarize())) {
+		if e.Verdict != rules.VerdictHealthy && !isQuiet(v.Plan, e) && (e.Reason == "" || !phrase.Quotes(v.Reason, e.Summarize())) {
 			sentences = append(sentences, strings.TrimSpace(fmt.Sprintf("Rule %q is %s. %s", e.RuleName, e.Verdict, e.Summarize())))
 		}
 	}

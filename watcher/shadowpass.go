@@ -2,6 +2,7 @@ package watcher
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -24,13 +25,17 @@ func (l Lane) newShadowPassEntry(in LaneInput) (Entry, bool) {
 	if !serving.IsInShadow(l.OpenWatch.Plan) {
 		return Entry{}, false
 	}
-	text := l.describeWhyNoEnforcedPass(in)
+	why := l.describeWhyNoEnforcedPass(in)
+	text := strings.TrimSpace(why.reason + " " + why.withheld)
 	past := l.OpenWatch.toPastWatch(in.Now, OutcomePassed, text)
 	past.Record = &target.Record{IsOfShadow: true}
-	return Entry{Kind: EntryWatchClosed, Outcome: OutcomePassed, Text: text, Ledger: new(l.Ledger.withPastWatch(past))}, text != ""
+	return Entry{Kind: EntryWatchClosed, Outcome: OutcomePassed, Text: text, Withheld: why.withheld, Ledger: new(l.Ledger.withPastWatch(past))}, text != ""
 }
 
-func (l Lane) describeWhyNoEnforcedPass(in LaneInput) string {
+// objection says why the version wouldn't pass under enforce, and what Bakewatch would have done about it.
+type objection struct{ reason, withheld string }
+
+func (l Lane) describeWhyNoEnforcedPass(in LaneInput) objection {
 	enforced, evaluations := l.asIfEnforced(), in.EvaluationRound.Evaluations
 	verdicts := verdictsForPass(enforced.OpenWatch.Plan, evaluations)
 	breached, unjudged := enforced.OpenWatch.OneBreachedAndOneUnjudgedReason(verdicts)
@@ -40,17 +45,17 @@ func (l Lane) describeWhyNoEnforcedPass(in LaneInput) string {
 	harm := target.Record{}.WithWatch(describeWatch(enforced, in, successor{})).Harm
 	switch inherited := l.describeInheritedTrouble(in); {
 	case breached != "":
-		return breached + " " + describeWithheldAction(authority.DecideRulingOnBreaches(enforced.rulingInput(in, evaluations)))
-	case l.OpenWatch.withheldRollback != "":
+		return objection{breached, describeWithheldAction(authority.DecideRulingOnBreaches(enforced.rulingInput(in, evaluations)))}
+	case l.OpenWatch.withheldRollback != objection{}:
 		return l.OpenWatch.withheldRollback
 	case inherited != "":
-		return inherited
+		return objection{reason: inherited}
 	case unjudged != "" && harm != "":
-		return unjudged + " " + serving.WithheldText + "gone on watching."
+		return objection{unjudged, serving.WithheldText + "gone on watching."}
 	case slices.ContainsFunc(verdicts, isBlind): // a longer bake would settle what is only inconclusive
-		return unjudged
+		return objection{reason: unjudged}
 	}
-	return ""
+	return objection{}
 }
 
 // followWithheldRollback is called when a ruling ends. In shadow mode, more evidence doesn't renew it, so its forecast must do.
@@ -65,7 +70,7 @@ func (w *Watch) followWithheldRollback(endedAt time.Time) {
 	wasOnlyWaiting := r.PowerIfEnforced() == rules.PowerAsk && r.MatchedAuthority.Power == rules.PowerAuto && hasOutlastedWait
 	if wasOnlyWaiting || r.PowerIfEnforced() == rules.PowerAuto {
 		action := serving.DescribeWithheld(rules.PowerAuto, r.RollbackTarget.Version)
-		w.withheldRollback = "It was degraded for a while: " + target.FirstSentence(r.DecidingEvaluation().Reason) + " " + serving.WithheldText + action + "."
+		w.withheldRollback = objection{"It was degraded for a while: " + target.FirstSentence(r.DecidingEvaluation().Reason), serving.WithheldText + action + "."}
 	}
 }
 

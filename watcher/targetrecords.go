@@ -3,12 +3,12 @@ package watcher
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
@@ -40,7 +40,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	seen := describeWatch(l, in, newer)
 	seen.HasServed = seen.HasServed || past.hasPassed()
 	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.predecessor(), IsOfShadow: past.Record.PassedOnlyInShadow()}.WithWatch(seen)
-	record.WasRollbackWithheld = w.withheldRollback != ""
+	record.WasRollbackWithheld = w.withheldRollback != objection{}
 	if record.Harm == "" {
 		record.HiddenHarm = w.findHiddenHarm(in.Serving)
 	}
@@ -192,7 +192,7 @@ func guessRecord(p PastWatch) *target.Record {
 	switch {
 	case p.Outcome == OutcomeKeptByVotes:
 		r.IsKept, r.IsExcused = true, true
-	case p.BreachedRuleName == "", strings.HasPrefix(symptom, "Earlier: "):
+	case p.BreachedRuleName == "", phrase.IsAboutEndedTrouble(symptom):
 		r.Doubt = symptom
 		r.WasBrief = p.ClosedAt.Sub(p.OpenedAt) < target.TimeToShow // damage may have ended the watch
 	default:

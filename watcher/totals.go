@@ -3,7 +3,6 @@ package watcher
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -23,8 +22,7 @@ func (l Lane) withTotals(e Entry, in LaneInput) Entry {
 	if w == nil || !isStep && !e.endsOwnOrSupersededWatch() || w.onlyAsks() {
 		return e
 	}
-	hadTrouble := isStep || w.RollbackDecision != nil || len(w.harmSeen) > 0 || w.trouble.symptom != "" || e.IsRollbackDeployment ||
-		strings.Contains(e.Text, serving.WithheldText)
+	hadTrouble := isStep || w.RollbackDecision != nil || len(w.harmSeen) > 0 || w.trouble.symptom != "" || e.IsRollbackDeployment || e.Withheld != ""
 	known := l.Ledger.History().TotalsOf(w.Deployment.Version)
 	switch {
 	case !hadTrouble:

@@ -2,7 +2,6 @@ package watcher
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
@@ -20,7 +19,7 @@ func newWorseNote(l Lane, in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	i := slices.IndexFunc(in.HeldEvaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() })
-	if i < 0 || !strings.HasPrefix(in.HeldEvaluations[i].GraveHarm.Text, serving.WorseText) {
+	if i < 0 || !in.HeldEvaluations[i].GraveHarm.IsSinceRollback {
 		return Entry{}, false
 	}
 	e := Entry{Kind: EntryNoted, NoteTopic: serving.TopicWorse, IsWorse: true, Text: in.HeldEvaluations[i].GraveHarm.Text}

@@ -3,8 +3,8 @@ package authority
 import (
 	"cmp"
 	"slices"
-	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -38,9 +38,9 @@ func (r Ruling) WithoutReasoning() Ruling {
 	r.PowerLimits = slices.Clone(r.PowerLimits)
 	for i, limit := range r.PowerLimits {
 		switch {
-		case strings.Contains(why.Harm, limit.Reason):
+		case phrase.Quotes(why.Harm, limit.Reason):
 			r.PowerLimits[i].Reason = "Users may not be affected."
-		case strings.Contains(why.Blame, limit.Reason), limit.Name == causePowerLimitName:
+		case phrase.Quotes(why.Blame, limit.Reason), limit.Name == causePowerLimitName:
 			r.PowerLimits[i].Reason = rules.FirstSentenceWithoutPeriod(why.Blame) + "."
 		}
 	}

@@ -2,22 +2,18 @@ package git
 
 import (
 	"context"
-	"regexp"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/integrations/git/internal/forge"
 	"github.com/bakewatch/bakewatch/integrations/git/internal/repo"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 )
-
-// figures are counts, times and ids of requests. A refusal that differs only in them is worth no new message.
-var figures = regexp.MustCompile(`\w*\d\w*`)
 
 // reportRefusedMerge tells each new reason once. It leaves the merge to people if trying again can't help.
 func (x *executor) reportRefusedMerge(ctx context.Context, f *forge.Forge, r proposal.Request, pr forge.PullRequest, refusal *forge.RefusalError) proposal.Status {
 	s, reason := r.Last, refusal.Reason
 	hasReason := s != x.newOpenStatus(s, pr, "")
-	isTold := strings.Contains(figures.ReplaceAllString(s.Text, ""), figures.ReplaceAllString(reason, ""))
+	isTold := phrase.QuotesButForFigures(s.Text, reason)
 	switch {
 	case isTold, refusal.IsUnsettled && hasReason:
 		return s
@@ -26,7 +22,7 @@ func (x *executor) reportRefusedMerge(ctx context.Context, f *forge.Forge, r pro
 	}
 	stops := f.ReadMergeRules(ctx, x.newForgeDraft(r, s.Place.Branch)).Stops
 	for _, stop := range stops {
-		if !strings.Contains(reason, stop) {
+		if !phrase.Quotes(reason, stop) {
 			reason += ", and " + stop
 		}
 	}

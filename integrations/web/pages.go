@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -142,7 +143,7 @@ func writeErrorPage(w http.ResponseWriter, r *http.Request, err error) {
 		lines = lines[1:]
 	case p.Status == http.StatusServiceUnavailable && r.Method == http.MethodGet:
 		w.Header().Set("Refresh", "5")
-	case strings.Contains(p.Hint, APIPathPrefix):
+	case phrase.Quotes(p.Hint, APIPathPrefix):
 		lines = lines[:1]
 	}
 	dashboard.WriteMessage(w, r, p.Status, dashboard.Message{Title: p.Title, Lines: lines})

@@ -3,12 +3,12 @@ package judge
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -64,7 +64,7 @@ func (r *Rule) allowForPastGap(e *rules.Evaluation) {
 	case mayStillBeRead, hasNoComparison:
 		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, EvaluatedInstant: e.EvaluatedInstant, Reason: describeFailedBaseline(err)}
 	}
-	if err != nil && !strings.Contains(e.Reason, rules.DescribeQueryError(err)) {
+	if err != nil && !phrase.Quotes(e.Reason, rules.DescribeQueryError(err)) {
 		e.Reason += " A part of the past is unknown. " + rules.DescribeQueryError(err)
 	}
 }

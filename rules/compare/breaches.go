@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
@@ -87,7 +88,7 @@ func (e *judge) breachOfPart(part routes.Finding, breach guard.Finding) guard.Br
 		view.loneProbe = part.Name()
 	}
 	own := e.evaluatePart(part, &breach)
-	if !strings.HasPrefix(own.Reason, part.Name()+" ") {
+	if !phrase.BeginsWith(own.Reason, part.Name()+" ") {
 		own.Reason = strings.TrimSpace(routes.Describe([]routes.Finding{part}, true) + " " + own.Reason)
 	}
 	own.Figures = routes.Figures([]routes.Finding{part})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
@@ -92,8 +93,8 @@ func (e *judge) evaluatePart(f routes.Finding, sum *guard.Finding) guard.Finding
 func (e *judge) describe(result guard.Finding, ofRoutes string) string {
 	kinds := routes.DescribeKinds(result.Breakdown.ErrorKinds)
 	sentences := []string{result.Reason, kinds}
-	if symptom, rest, ok := strings.Cut(result.Reason, ". "); ok && result.Sign != rules.SignColdStart {
-		sentences = []string{symptom + ".", kinds, rest}
+	if rest := phrase.AfterFirstSentence(result.Reason); rest != "" && result.Sign != rules.SignColdStart {
+		sentences = []string{rules.FirstSentenceWithoutPeriod(result.Reason) + ".", kinds, rest}
 	}
 	if ofRoutes != "" {
 		sentences = []string{ofRoutes, kinds, "In all:", e.describeSum(result)}

@@ -5,10 +5,10 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher/plot"
@@ -60,7 +60,7 @@ func (c Config) plotTrouble(ctx context.Context, t trouble) (plot.Past, error) {
 }
 
 func isOfWholeService(curve rules.Curve, rule rules.RuleSpec) bool {
-	isOfRoute := strings.Contains(curve.Title, ": ")
+	_, isOfRoute := phrase.CutRoute(curve.Title)
 	return curve.Title == "" || rule.Kind == "latency" && !isOfRoute
 }
 

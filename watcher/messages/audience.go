@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -38,13 +39,13 @@ func shortenMessageForPager(m actions.Message) actions.Message {
 	for i, line := range m.Lines {
 		limit := maxPageLineLength
 		switch {
-		case slices.ContainsFunc(m.EssentialLines, func(essential string) bool { return strings.Contains(line, essential) }):
+		case slices.ContainsFunc(m.EssentialLines, func(essential string) bool { return phrase.Quotes(line, essential) }):
 			limit = maxEssentialLineLength
 		case slices.Contains(m.PageLines, line), len(m.PageLines) == 0 && i < maxFirstLinesKeptInPage:
 		default:
 			continue
 		}
-		if strings.Contains(line, ": bakewatch ") { // two image digests are longer than a line
+		if phrase.HasCommand(line) { // two image digests are longer than a line
 			limit = maxEssentialLineLength
 		}
 		if runes := []rune(line); len(runes) > limit {
@@ -52,9 +53,7 @@ func shortenMessageForPager(m actions.Message) actions.Message {
 		}
 		lines = append(lines, line)
 	}
-	namesDetails := slices.ContainsFunc(lines, func(line string) bool {
-		return strings.HasSuffix(line, "bakewatch show "+m.Watch) || strings.HasSuffix(line, "bakewatch explain "+m.Watch)
-	})
+	namesDetails := slices.ContainsFunc(lines, func(line string) bool { return phrase.OffersDetails(line, m.Watch) })
 	isShorter := isAnyCut || len(lines) < len(m.Lines)
 	if m.Watch != "" && isShorter && !namesDetails {
 		lines = append(lines, "More: bakewatch explain "+m.Watch)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -156,7 +157,7 @@ func addCommands(m *actions.Message, w *watcher.Watch) {
 
 // insertBeforeCommands adds lines about what Bakewatch does to a finished message.
 func insertBeforeCommands(m *actions.Message, lines ...string) {
-	at := slices.IndexFunc(m.Lines, func(line string) bool { return strings.Contains(line, ": bakewatch ") || line == replaceByHandText(m) })
+	at := slices.IndexFunc(m.Lines, func(line string) bool { return phrase.HasCommand(line) || line == replaceByHandText(m) })
 	if at < 0 {
 		at = len(m.Lines)
 	}

@@ -3,14 +3,13 @@ package messages
 import (
 	"cmp"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/topic"
@@ -33,7 +32,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	headline, rest := SplitFirstSentence(e.Text)
 	m.Version = cmp.Or(e.DiscoveredVersion, m.Version)
 	subject := *m
-	if strings.Contains(headline, m.Version) {
+	if phrase.Quotes(headline, m.Version) {
 		subject.Version = ""
 	}
 	m.Level, m.Title = row.Level, formatTitleWithDeployment(&subject, ": %s", headline)
@@ -48,9 +47,6 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	addPageLines(m, adviseOnNote(m, e.Entry))
 	return row.To
 }
-
-// causeVerdict finds the first sentence of an attribution, which a note has only as text.
-var causeVerdict = regexp.MustCompile(`The (likely )?cause is|This deployment`)
 
 // fillPageOfNote is for a note that needs a person during a watch.
 func fillPageOfNote(m *actions.Message, e messageContext) {
@@ -79,11 +75,11 @@ func fillPageOfNote(m *actions.Message, e messageContext) {
 		addPageLines(m, prefixNonEmpty("Last finding: ", findLatestReason(*w.Ruling, w.JournaledEvaluationsToShow())))
 		addImpact(m, w, findShownEvaluation(*w.Ruling, w.JournaledEvaluationsToShow()))
 		addDeployment(m, w)
-		if !causeVerdict.MatchString(details) {
+		if !phrase.NamesCause(details) {
 			details = joinSentences(guard.MayBeCause, details)
 		}
 		addWholeLine(m, details)
-		addPageLines(m, dropSaidSentences(describeNextStep(w, e.At), details))
+		addPageLines(m, phrase.DropSaid(describeNextStep(w, e.At), details))
 		addCommandsOfNote(m, w)
 	case watcher.NoteTopicTrafficStopped:
 		addWholeLine(m, details)

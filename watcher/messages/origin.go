@@ -2,9 +2,9 @@ package messages
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -15,7 +15,7 @@ func addOriginOfPlan(m *actions.Message, e messageContext) {
 		return
 	}
 	change, mistake := w.Plan.Origin.DescribeChange(w.Deployment.Labels), w.Plan.Origin.DescribeMistake()
-	isSaid := slices.ContainsFunc(m.Lines, func(line string) bool { return strings.Contains(line, mistake) })
+	isSaid := slices.ContainsFunc(m.Lines, func(line string) bool { return phrase.Quotes(line, mistake) })
 	switch isPage := len(m.PageLines) > 0; {
 	case e.Kind == watcher.EntryWatchOpened:
 		addChatLines(m, change, mistake)

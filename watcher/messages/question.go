@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -54,7 +55,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 	w := e.watchAfter
 	symptom, isUnseen := addSituation(m, w, w.JournaledEvaluationsToShow(), explainWaiting(*w.Ruling)), e.Reminder != nil && e.Text != ""
 	if isUnseen {
-		symptom = "Earlier: " + strings.TrimPrefix(symptom, "Earlier: ")
+		symptom = "Earlier: " + phrase.WithoutEarlier(symptom)
 	}
 	m.Level = actions.LevelUrgent
 	switch fallback, target := w.Ruling.FallbackExecutorName, w.Ruling.RollbackTarget.Version+describe.Company(w.Ruling.Release); {
@@ -120,7 +121,7 @@ func putSharedOutageFirst(m *actions.Message, outage rules.SharedOutage, isFirst
 	m.Title = m.Environment + ": " + strings.TrimSuffix(outage.String(), ".")
 	for _, lines := range [][]string{m.Lines, m.PageLines, m.EssentialLines} {
 		for i, line := range lines {
-			lines[i] = strings.Replace(line, outage.String(), "Other services are affected too.", 1) // the title names them
+			lines[i] = phrase.Replace(line, outage.String(), "Other services are affected too.") // the title names them
 		}
 	}
 	details := m.Lines

@@ -1,8 +1,7 @@
 package messages
 
 import (
-	"strings"
-
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -31,17 +30,9 @@ func BesideReasoning(w watcher.WatchView) watcher.WatchView {
 		w.Reasoning = new(*w.Reasoning)
 		w.Reasoning.Blame = "Bakewatch suspected this deployment, but people have cleared it."
 	}
-	if status := (WatchStatus{WatchView: w}); hasOtherFigures(w.Reasoning.Worse, status.Finding()) && !status.IsBreachOutOfSight() {
+	if status := (WatchStatus{WatchView: w}); phrase.HasOtherFigures(w.Reasoning.Worse, status.Finding()) && !status.IsBreachOutOfSight() {
 		w.Reasoning = new(*w.Reasoning)
 		w.Reasoning.Worse = rules.FirstSentenceWithoutPeriod(status.Finding()) + "."
 	}
 	return w
-}
-
-// hasOtherFigures reports whether the guards describe the same requests as the rule, which they count over fewer minutes.
-func hasOtherFigures(worse, finding string) bool {
-	symptom := rules.FirstSentenceWithoutPeriod(finding)
-	part, _, isOfPart := strings.Cut(worse, ": ")
-	isOfRequests := strings.Contains(worse, " of requests ") && strings.Contains(symptom, "%")
-	return isOfRequests && !strings.HasPrefix(worse, symptom) && (!isOfPart || strings.HasPrefix(symptom, part))
 }

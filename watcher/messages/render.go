@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -182,7 +183,7 @@ func formatTitleWithDeployment(m *actions.Message, format string, args ...any) s
 // SplitFirstSentence returns the first sentence without its period, and the rest as a line, if there is any.
 func SplitFirstSentence(text string) (headline string, rest []string) {
 	headline = rules.FirstSentenceWithoutPeriod(text)
-	if more := strings.TrimLeft(strings.TrimPrefix(text, headline), ". "); more != "" {
+	if more := strings.TrimLeft(phrase.AfterFirstSentence(text), ". "); more != "" {
 		rest = []string{more}
 	}
 	return headline, rest

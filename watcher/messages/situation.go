@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -13,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/percentile"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -35,7 +35,7 @@ func addSituation(m *actions.Message, w *watcher.Watch, latest []rules.Evaluatio
 	addImpact(m, w, shown)
 	addDeployment(m, w)
 	addCause(m, *w.Ruling, joinSentences(append(comparison, follows)...))
-	if spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName); spec.Name != spec.Kind && strings.HasPrefix(symptom, "The query ") {
+	if spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName); spec.Name != spec.Kind && phrase.IsAboutQuery(symptom) {
 		return spec.Name + ": " + symptom // "The query returns 30" alone says nothing
 	}
 	return symptom
@@ -203,27 +203,12 @@ func addCause(m *actions.Message, r authority.Ruling, said string) {
 	if cause == "" && r.PersonRollbackRequest == nil && r.Release == nil {
 		cause = "The cause is unclear."
 	}
-	addWholeLine(m, dropSaidSentences(joinSentences(cause, findDoubtAboutHarm(e)), said))
-}
-
-// dropSaidSentences also drops the old version's figures if they were given, because the guards count those over other minutes than the rule.
-func dropSaidSentences(text, said string) (rest string) {
-	isCompared := strings.Contains(said, ", same minutes: ")
-	for sentence := range strings.SplitAfterSeq(text, ". ") {
-		sentence = strings.TrimSpace(sentence)
-		if claim, _, isOfOld := strings.Cut(sentence, " fine in the same minutes: "); isOfOld && isCompared {
-			sentence = claim + " fine in the same minutes."
-		}
-		if !strings.Contains(said, sentence) && !strings.Contains(rest, sentence) {
-			rest = joinSentences(rest, sentence)
-		}
-	}
-	return rest
+	addWholeLine(m, phrase.DropSaid(joinSentences(cause, findDoubtAboutHarm(e)), said))
 }
 
 // findDoubtAboutHarm returns why users may not be affected, or "".
 func findDoubtAboutHarm(e rules.Evaluation) string {
-	if e.Reasoning == nil || !strings.Contains(e.Reasoning.Harm, e.MaxPowerReason) {
+	if e.Reasoning == nil || !phrase.Quotes(e.Reasoning.Harm, e.MaxPowerReason) {
 		return ""
 	}
 	return e.MaxPowerReason

@@ -65,10 +65,8 @@ func OfWatch(w watcher.WatchView, now time.Time) []Plot {
 		} else if value := e.ShownValue(); value != nil && !math.IsNaN(*value) {
 			p.ValueText = quantity.Format(*value, quantity.Unit(e.Unit))
 		}
-		if limit := p.curve.Limit; limit != nil && p.curve.IsLimitMinimum {
-			p.LimitText = "at least " + p.format(*limit)
-		} else if limit != nil {
-			p.LimitText = "limit " + p.format(*limit)
+		if limit := p.curve.Limit; limit != nil {
+			p.LimitText = p.nameLimit() + " " + p.format(*limit)
 		}
 		plots[i] = p
 	}
@@ -174,4 +172,11 @@ func shortenInTheMiddle(text string, maxLength int) string {
 		return text
 	}
 	return string(letters[:maxLength/2]) + "…" + string(letters[len(letters)-maxLength/2+1:])
+}
+
+func (p Plot) nameLimit() string {
+	if p.curve.IsLimitMinimum {
+		return "at least"
+	}
+	return "limit"
 }

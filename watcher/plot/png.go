@@ -66,9 +66,8 @@ func (p Plot) PNG() ([]byte, error) {
 
 // paintLimitLabel writes it into the left margin, where it covers no curve. The curve's label has the rest of the unit.
 func (p Plot) paintLimitLabel(c picture, y float64) {
-	word, _ := strings.CutSuffix(p.LimitText, " "+p.format(*p.curve.Limit))
 	figure, _, _ := strings.Cut(p.format(*p.curve.Limit), " ")
-	c.write(word, pngLeft-10, int(y)-18, anchorEnd, 17, paleInk)
+	c.write(p.nameLimit(), pngLeft-10, int(y)-18, anchorEnd, 17, paleInk)
 	c.write(figure, pngLeft-10, int(y)+8, anchorEnd, 17, paleInk)
 }
 

@@ -37,7 +37,7 @@ func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
 			continue
 		}
 		if reason := reasonNotToCount(evaluation, spec); reason != "" {
-			r.UncountedBreach = firstSentence(phrase.NameQuery(evaluation.Reason, evaluation)) + " " + reason
+			r.UncountedBreach = rules.FirstSentenceWithoutPeriod(phrase.NameQuery(evaluation.Reason, evaluation)) + ". " + reason
 		} else if !degrades {
 			breach, degrades = &evaluations[i], !isMeasurement && spec.Kind != kindSecurityScan
 		}

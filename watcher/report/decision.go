@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -74,7 +73,7 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 			return "The fallback " + name + " didn't report success."
 		}
 		return "The executor didn't confirm the rollback."
-	case e.Outcome == watcher.OutcomePassed && strings.Contains(e.Text, serving.WithheldText):
+	case e.Outcome == watcher.OutcomePassed && findWithheld(e) != "":
 		return "Bakewatch let " + w.Deployment.Version + " pass, because its plan was in shadow mode."
 	case e.Outcome == watcher.OutcomePassed:
 		return "Bakewatch let " + w.Deployment.Version + " pass."

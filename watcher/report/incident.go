@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -41,6 +42,8 @@ func withRemark(list []Decision, at time.Time, text string) []Decision {
 	return append(list, Decision{at, text})
 }
 
+func findWithheld(e watcher.Entry) string { return cmp.Or(e.Withheld, phrase.FindWithheld(e.Text)) }
+
 // applyToIncident is called after the entry's evaluations were applied.
 func (r *Release) applyToIncident(e watcher.Entry, w *watcher.Watch) {
 	if e.NoteTopic != serving.TopicTotals {
@@ -65,10 +68,9 @@ func (r *Release) applyToIncident(e watcher.Entry, w *watcher.Watch) {
 		r.conclusions = withRemark(r.conclusions, e.At, describeDecision(e, w))
 	case e.Kind == watcher.EntryRollbackDecided && e.Order != nil && e.Order.Reason != "":
 		r.conclusions = withRemark(r.conclusions, e.At, describeDecision(e, w))
-	case e.Outcome == watcher.OutcomePassed && strings.Contains(e.Text, serving.WithheldText): // it knows the evidence of the whole bake
-		at := strings.LastIndex(e.Text, serving.WithheldText)
-		r.withheld, r.wasPassWithheld = e.Text[at:], r.breachedRule == ""
-		r.Symptom = cmp.Or(r.Symptom, strings.TrimSpace(e.Text[:at]))
+	case e.Outcome == watcher.OutcomePassed && findWithheld(e) != "": // it knows the evidence of the whole bake
+		r.withheld, r.wasPassWithheld = findWithheld(e), r.breachedRule == ""
+		r.Symptom = cmp.Or(r.Symptom, strings.TrimSpace(phrase.Replace(e.Text, r.withheld, "")))
 	}
 }
 

@@ -80,7 +80,10 @@ func (r *Release) Headline() string { return r.Name() + " " + r.State().Predicat
 
 // DescribeProblem says briefly what was wrong, or returns "".
 func (r *Release) DescribeProblem() string {
-	problem := cmp.Or(firstSentence(r.Symptom), r.UncountedBreach)
+	if r.Symptom != "" {
+		return rules.FirstSentenceWithoutPeriod(r.Symptom) + "."
+	}
+	problem := r.UncountedBreach
 	if problem == "" && r.WasMissed {
 		return "Bakewatch missed it. After its watch had ended, people chose " + cmp.Or(r.RemedyVersion, "to act") + "."
 	}
@@ -88,13 +91,6 @@ func (r *Release) DescribeProblem() string {
 		return "No rule found a problem, but people chose " + cmp.Or(r.RemedyVersion, "to act") + "."
 	}
 	return problem
-}
-
-func firstSentence(text string) string {
-	if first, _, hasMore := strings.Cut(text, ". "); hasMore {
-		return first + "."
-	}
-	return text
 }
 
 // DescribeResponse returns text such as "Found in 2 min, confirmed healthy 1 min later.", or "".

@@ -2,9 +2,9 @@ package dashboard
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // SummarizeControls returns a sentence for each one.
@@ -24,7 +24,7 @@ func (w *shownWatch) describeEndOfControl(run control.Run) string {
 	if w.Reasoning != nil {
 		above = append(above, w.Reasoning.Blame)
 	}
-	if slices.ContainsFunc(above, func(text string) bool { return strings.Contains(text, run.Text) }) {
+	if slices.ContainsFunc(above, func(text string) bool { return phrase.Quotes(text, run.Text) }) {
 		return "The control has answered: " + run.Label() + "."
 	}
 	return run.Text

@@ -3,7 +3,6 @@ package dashboard
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -62,15 +61,15 @@ func (w *shownWatch) Headline() headline {
 	case w.State == stateSuspended:
 		return headline{w.Name() + " isn’t being watched", w.LaneSuspendedReason}
 	case w.RollbackDecision != nil:
-		return headline{w.describeRollback(), w.Version + ": " + shortenReason(w.Reason)}
+		return headline{w.describeRollback(), w.Version + ": " + phrase.Symptom(w.Reason)}
 	case w.Question != nil && ruling.PersonRollbackRequest != nil && ruling.PersonRollbackRequest.IsByBakewatch:
 		return headline{"Roll back the rest of the release?", w.Reason}
 	case w.Question != nil && ruling.PersonRollbackRequest != nil:
 		return headline{ruling.PersonRollbackRequest.RequestedBy + " wants to roll back " + w.Name(), "“" + ruling.PersonRollbackRequest.Reason + "”"}
 	case w.Question != nil && stateOfRule(worst) == stateWell, w.State == stateWell && len(w.VotesWhenVersionKept) > 0 && w.IsBreachOutOfSight():
-		return headline{w.Name() + " is healthy again", "When people were asked: " + shortenReason(w.Reason)}
+		return headline{w.Name() + " is healthy again", "When people were asked: " + phrase.Symptom(w.Reason)}
 	case worst.GraveHarm.MustPage() && worst.Verdict != rules.VerdictBreached:
-		return headline{w.Name() + ": " + strings.TrimSuffix(shortenReason(worst.GraveHarm.Text), "."), "No rule is breached yet."}
+		return headline{w.Name() + ": " + strings.TrimSuffix(phrase.Symptom(worst.GraveHarm.Text), "."), "No rule is breached yet."}
 	case stateOfRule(worst) == stateBreached, stateOfRule(worst) == stateWorse:
 		return headline{w.describeSymptom(phrase.NameQuery(worst.Reason, worst)), joinSentences(w.describeSupport(worst), w.describeInPlanTerms(worst), describeDoubtAboutCause(w.currentCause()))}
 	case w.IsBreachOutOfSight():
@@ -89,7 +88,7 @@ func (w *shownWatch) describeEnd() headline {
 	if w.hasSuccessor {
 		ending = strings.Replace(ending, "stays live", "stayed live", 1)
 	}
-	why := shortenReason(w.Reason)
+	why := phrase.Symptom(w.Reason)
 	switch {
 	case w.Outcome == watcher.OutcomeKeptByVotes && len(w.VotesWhenVersionKept) > 0:
 		why = watcher.DescribeVotes(w.VotesWhenVersionKept)
@@ -137,23 +136,12 @@ func (w *shownWatch) describeRollback() string {
 	return w.serviceAndFlag() + " goes back to " + w.RollbackTarget
 }
 
-var countsAtEndPattern = regexp.MustCompile(` \([\d,.]+ (of|in) [^()]+\)$`)
-
-// shortenReason returns the first sentence without its counts: "4.1% of requests fail."
-func shortenReason(reason string) string {
-	if reason == "" {
-		return ""
-	}
-	return countsAtEndPattern.ReplaceAllString(rules.FirstSentenceWithoutPeriod(reason), "") + "."
-}
-
 // describeSymptom returns "checkout 2.4.0 fails 4.1% of requests" or "checkout 2.4.0: 6 restarts".
 func (w *shownWatch) describeSymptom(reason string) string {
-	symptom := strings.TrimSuffix(shortenReason(reason), ".")
-	if share, fails := strings.CutSuffix(symptom, " fail"); fails {
+	if share, fails := phrase.CutFailingShare(reason); fails {
 		return w.Name() + " fails " + share
 	}
-	return w.Name() + ": " + symptom
+	return w.Name() + ": " + strings.TrimSuffix(phrase.Symptom(reason), ".")
 }
 
 var sentenceFormatsByControl = map[rules.ControlGroupKind]string{
@@ -169,7 +157,7 @@ func (w *shownWatch) describeComparisons(e rules.Evaluation) string {
 	var control, limit string
 	for _, c := range slices.Backward(e.Comparisons) {
 		if format := sentenceFormatsByControl[c.ControlKind]; format != "" && c.MissingReason == "" {
-			if c.ControlKind == rules.ControlPreviousVersion && strings.HasSuffix(shortenReason(e.Reason), " fail.") {
+			if _, fails := phrase.CutFailingShare(e.Reason); fails && c.ControlKind == rules.ControlPreviousVersion {
 				format = "%[2]s fails %[1]s in the same minutes."
 			}
 			level := quantity.Format(c.ControlLevelOrLimit, cmp.Or(quantity.Unit(c.Unit), quantity.UnitRatio))
@@ -186,21 +174,19 @@ func (w *shownWatch) describeComparisons(e rules.Evaluation) string {
 func (w *shownWatch) describeInPlanTerms(e rules.Evaluation) string {
 	switch spec, _ := cmp.Or(w.Plan, &rules.Plan{}).FindRule(e.RuleName); spec.Kind {
 	case "security-scan":
-		return severitiesPattern.FindString(e.Reason)
+		return phrase.FindSeverities(e.Reason)
 	case "latency", "adoption", "query":
 		return w.DescribeInPlanTerms()
 	}
 	return ""
 }
 
-var severitiesPattern = regexp.MustCompile(`Vulnerabilities found: [^.]*\.`)
-
 // describeTrafficShare says how many people a canary reaches, or returns "".
 func (w *shownWatch) describeTrafficShare(e rules.Evaluation) string {
 	i := slices.IndexFunc(e.Comparisons, func(c rules.ComparisonResult) bool {
 		return c.ControlKind == rules.ControlPreviousVersion && c.MissingReason == ""
 	})
-	if i < 0 || e.TotalEvents == 0 || !strings.Contains(shortenReason(e.Reason), " of requests ") {
+	if i < 0 || e.TotalEvents == 0 || !phrase.IsAboutRequests(phrase.Symptom(e.Reason)) {
 		return ""
 	}
 	share := e.TotalEvents / (e.TotalEvents + e.Comparisons[i].ControlTotalEvents)

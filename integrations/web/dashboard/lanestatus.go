@@ -79,7 +79,7 @@ func describeOpenWatch(w *shownWatch, newest *report.Release) laneStatus {
 	case compareWorstFirst(w.State, stateWorse) < 0:
 		s.urgency = urgencyBroken
 	case w.MayStillBreach():
-		s.state = state{"worse", strings.TrimSuffix(cmp.Or(shortenReason(w.Finding()), "Breached"), ".")}
+		s.state = state{"worse", strings.TrimSuffix(cmp.Or(phrase.Symptom(w.Finding()), "Breached"), ".")}
 		s.Detail, s.urgency = ", when last measured", urgencyBroken
 	case w.State == stateBlind:
 		s.urgency = urgencyDoubtful
@@ -89,9 +89,9 @@ func describeOpenWatch(w *shownWatch, newest *report.Release) laneStatus {
 
 func describeHarm(e rules.Evaluation) string {
 	if e.GraveHarm != nil && e.Verdict != rules.VerdictBreached {
-		return shortenReason(e.GraveHarm.Text)
+		return phrase.Symptom(e.GraveHarm.Text)
 	}
-	return shortenReason(phrase.NameQuery(e.Reason, e))
+	return phrase.Symptom(phrase.NameQuery(e.Reason, e))
 }
 
 // describeLastRelease is also all that a standby knows about an open watch.

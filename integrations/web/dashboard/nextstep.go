@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
@@ -165,9 +166,9 @@ func (w *shownWatch) Hint() string {
 	case stateWorse:
 		return "Not a breach yet."
 	case stateBreached:
-		return shortenReason(joinSentences(w.DescribeAutoRollbackForecast(), joinSentences(w.Remarks()...)))
+		return phrase.Symptom(joinSentences(w.DescribeAutoRollbackForecast(), joinSentences(w.Remarks()...)))
 	case stateBlind, stateNoData, stateLowTraffic:
-		return shortenReason(w.Finding())
+		return phrase.Symptom(w.Finding())
 	}
-	return shortenReason(w.NextStep())
+	return phrase.Symptom(w.NextStep())
 }

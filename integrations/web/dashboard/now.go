@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -137,7 +138,7 @@ func (e endedWatch) Why() string {
 	case e.IsFalseAlarm:
 		return "It was a false alarm."
 	case release.HadTrouble():
-		return joinSentences(shortenReason(release.DescribeProblem()), release.DescribeResponse(), release.KeptBy)
+		return joinSentences(phrase.Symptom(release.DescribeProblem()), release.DescribeResponse(), release.KeptBy)
 	case e.Outcome == watcher.OutcomePassed:
 		return joinSentences(release.UncountedBreach, e.Changes.DescribeChanges(), e.Changes.DescribeLater())
 	}

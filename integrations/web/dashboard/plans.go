@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/record"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -150,7 +151,7 @@ func (list *mistakeList) add(m Mistake) {
 func explainPlan(set PlanSet, plan rules.Plan, records []record.RuleTrackRecord) explainedPlan {
 	text := set.Explain(plan)
 	p := explainedPlan{
-		Service: plan.Service, Path: lanePath(rules.LaneID{Service: plan.Service}), Scope: strings.TrimPrefix(text.Title, plan.Service), IsStale: slices.Contains(set.StaleFiles, plan.File),
+		Service: plan.Service, Path: lanePath(rules.LaneID{Service: plan.Service}), Scope: phrase.After(text.Title, plan.Service), IsStale: slices.Contains(set.StaleFiles, plan.File),
 	}
 	// The first sentences say who decides. Limits and exceptions follow.
 	lines, first := slices.Collect(strings.Lines(text.Authorities+text.Rest)), min(len(plan.Authorities)+2, strings.Count(text.Authorities, "\n"))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 	"github.com/bakewatch/bakewatch/watcher/plot"
@@ -99,7 +100,7 @@ var statesByGrade = map[backtest.Grade]state{
 func (d replayedDeployment) State() state { return statesByGrade[d.Grade] }
 
 // Symptom is the first sentence of the reason.
-func (d replayedDeployment) Symptom() string { return shortenReason(d.Reason) }
+func (d replayedDeployment) Symptom() string { return phrase.Symptom(d.Reason) }
 
 // Outcome returns what Bakewatch would have spared or cost, or "" if it would have done nothing.
 func (d replayedDeployment) Outcome() string {

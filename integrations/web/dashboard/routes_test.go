@@ -67,6 +67,7 @@ func TestRuleThatHasMeasuredNothingHasNoPlot(t *testing.T) {
 func TestHeadlineComparesWithTheSameMinutesSinceTheOnset(t *testing.T) {
 	l := newFixture().addService("checkout", askOnCall)
 	l.breach(func(e *rules.Evaluation) {
+		e.ValueSinceOnset = new(1.0)
 		e.Reason = "100% of requests fail (80 of 80). Counted since 01:59 UTC. 2.3.9, same minutes: 90% (72 of 80)."
 	})
 	l.expectTextsInOrder(t, l.watchPath(), "fails 100% of requests", "2.3.9, same minutes: 90%", "Roll back to 2.3.9")

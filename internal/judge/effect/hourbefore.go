@@ -5,11 +5,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/percentile"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -159,7 +159,7 @@ func (t *Tracker) Extend(c *rules.Curve, focus picture.Focus, quantile float64) 
 			points = append(points, newPoint(end.Sub(c.From), level, picture.Level{}))
 		}
 	}
-	if route, _, isOfRoute := strings.Cut(c.Title, ": "); isOfRoute {
+	if route, isOfRoute := phrase.CutRoute(c.Title); isOfRoute {
 		for _, p := range t.hourBefore.byRoute[route] {
 			add(p.end, p.level(c, focus))
 		}

@@ -112,7 +112,9 @@ func (r *rollback) schedule(f *finding, t Terms, at time.Time, scrape time.Durat
 		before = "Before it, " + quantity.Format(r.before.share(), quantity.UnitRatio) + " of the requests failed."
 	}
 	f.text = serving.WorseText + " " + f.text + " " + before
-	return t.schedule(f, at, scrape)
+	harm := t.schedule(f, at, scrape)
+	harm.IsSinceRollback = true
+	return harm
 }
 
 // SinceRollback is for OfPods and OfAnswers, with terms that begin at the rollback. It takes nil.
@@ -121,5 +123,6 @@ func SinceRollback(harm *rules.GraveHarm, t Terms) *rules.GraveHarm {
 		return nil
 	}
 	harm.Text = serving.WorseText + " " + harm.Text + " That began after it."
+	harm.IsSinceRollback = true
 	return harm
 }

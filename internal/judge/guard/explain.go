@@ -57,8 +57,7 @@ func (c *Case) isAboutRequests() bool {
 // describeClaim takes the first sentence of a rule's reason, unless the claim is about requests. Those are the figures that the guards weigh.
 func (c *Case) describeClaim(reason string) string {
 	if !c.isAboutRequests() {
-		symptom, _, _ := strings.Cut(reason, ". ")
-		return strings.TrimSuffix(symptom, ".") + "."
+		return rules.FirstSentenceWithoutPeriod(reason) + "."
 	}
 	text := fmt.Sprintf("%s, usually %s.", c.describe(c.Now), formatMean(c.Measure, c.Usual))
 	if c.LacksUsual || c.Usual == 0 && c.Before.Level.Count == 0 && c.Course.Clean == 0 { // nothing is known to be usual

@@ -26,6 +26,7 @@ const (
 	neverReady  symptom = "didn't become ready"
 	heldUp      symptom = "can't run" // for a reason outside the release
 	starting    symptom = "didn't start yet"
+	wereEvicted symptom = "were evicted"
 )
 
 // trouble is zero for a pod that is fine.

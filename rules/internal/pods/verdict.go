@@ -29,7 +29,8 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	if problem != nil && result.Verdict != rules.VerdictBreached && (len(e.own) == 0 || !e.rollout.HasEndedBy(at)) {
 		result = e.doubt("Kubernetes refuses to create pods" + quote(problem["message"]) + ".")
 		if !guard.IsOnHold(guard.Symptom{Lasted: at.Sub(e.problemSince), Patience: e.patience}) {
-			result = e.breach(claim{since: latest(e.deployedAt, e.problemSince), obstacle: recognize(failedCreate, problem["message"])}, result.Reason)
+			refusal, _, _ := strings.Cut(quote(problem["message"]), ".") // the rest differs from service to service
+			result = e.breach(claim{since: latest(e.deployedAt, e.problemSince), obstacle: recognize(failedCreate, problem["message"])}, symptom(refusal), result.Reason)
 		}
 	}
 	if len(e.own) > 0 {
@@ -92,13 +93,13 @@ func (e *evidence) judgePods() rules.Evaluation {
 	case e.areMany(waiting), isRollingOut && len(waiting) > 0:
 		return e.breachBy(waiting)
 	case len(e.evicted) >= 3 && e.areMany(e.evicted):
-		result := e.breach(e.claimAbout(e.evicted), fmt.Sprintf("%d pods were evicted. %s", len(e.evicted), e.evicted[0].describe()))
+		result := e.breach(e.claimAbout(e.evicted), wereEvicted, fmt.Sprintf("%d pods %s. %s", len(e.evicted), wereEvicted, e.evicted[0].describe()))
 		result.AddSubject(rules.Figure{Title: "Evicted pods", Value: float64(len(e.evicted))})
 		return result
 	case e.areMany(where(failing, isDown)):
 		c := e.claimAbout(failing)
 		c.isOnePod = true
-		return e.breach(c, e.describe(failing))
+		return e.breach(c, findWorst(failing).symptom, e.describe(failing))
 	case e.areMany(troubled), slices.ContainsFunc(troubled, func(p *pod) bool { return p.crashes.count() >= 2 }):
 		return e.doubt(e.describe(troubled))
 	}
@@ -122,8 +123,12 @@ func (e *evidence) areEnough(failing []*pod) bool {
 	return e.areMany(failing)
 }
 
+func findWorst(some []*pod) *pod {
+	return slices.MaxFunc(some, func(a, b *pod) int { return a.crashes.count() - b.crashes.count() })
+}
+
 func (e *evidence) describe(some []*pod) string {
-	first := slices.MaxFunc(some, func(a, b *pod) int { return a.crashes.count() - b.crashes.count() })
+	first := findWorst(some)
 	alike := where(e.own, func(p *pod) bool { return p.symptom == first.symptom })
 	return fmt.Sprintf("%d of %s %s. %s", len(alike), countPods(e.own), first.symptom, first.describe())
 }
@@ -137,9 +142,9 @@ func (e *evidence) claimAbout(some []*pod) claim {
 	return c
 }
 
-func (e *evidence) breach(c claim, reason string) rules.Evaluation {
+func (e *evidence) breach(c claim, s symptom, reason string) rules.Evaluation {
 	e.claim = c
-	result := rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Reason: reason}
+	result := rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Reason: reason, Symptom: string(s)}
 	if c.obstacle == ofCluster && e.downSince.IsZero() {
 		result.Sign = rules.SignHeldUp
 	}
@@ -147,7 +152,7 @@ func (e *evidence) breach(c claim, reason string) rules.Evaluation {
 }
 
 func (e *evidence) breachBy(some []*pod) rules.Evaluation {
-	return e.breach(e.claimAbout(some), e.describe(some))
+	return e.breach(e.claimAbout(some), findWorst(some).symptom, e.describe(some))
 }
 
 func (e *evidence) doesEarlierServe() bool { return slices.ContainsFunc(e.earlier, isReady) }

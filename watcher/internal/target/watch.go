@@ -159,9 +159,9 @@ func describe(e rules.Evaluation) string {
 
 // FirstSentence returns the symptom of a rule's reason.
 func FirstSentence(reason string) string {
-	first, _, _ := strings.Cut(reason, ". ")
+	first := rules.FirstSentenceWithoutPeriod(reason)
 	if len(first) > maxSentenceBytes {
 		return strings.ToValidUTF8(first[:maxSentenceBytes], "") + "…"
 	}
-	return strings.TrimSuffix(first, ".") + "."
+	return first + "."
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -162,7 +163,7 @@ func (p *Program) withArmingHint(err error) error {
 	switch {
 	case !errors.Is(err, watcher.ErrRefused):
 		return err
-	case strings.Contains(err.Error(), "unknown service"):
+	case phrase.IsAboutUnknownService(err.Error()):
 		return withErrorHint(err, "nothing was changed; if only the service is unknown, add --force")
 	}
 	return p.withRefusalHint(err, "nothing was changed")

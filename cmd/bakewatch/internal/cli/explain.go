@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -159,12 +158,7 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 // formatEvidenceAndSettings returns the evidence of one rule.
 func (r ruleExplanation) formatEvidenceAndSettings() []string {
 	e := r.Evaluation
-	lines := strings.SplitAfter(e.Reason, ". ")
-	for i, line := range lines {
-		if strings.HasPrefix(line, "Evidence: ") {
-			lines[i] = cmp.Or(phrase.Odds(e), line)
-		}
-	}
+	lines := phrase.SplitWithOdds(e)
 	for _, o := range e.ReferenceObservations {
 		if o.NotComparedReason != "" {
 			continue // the reason has it

@@ -2,13 +2,13 @@ package cli
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
@@ -50,8 +50,7 @@ func describeDeployments(r backtest.Report, grade backtest.Grade) backtest.Secti
 		if d.Grade != grade {
 			continue
 		}
-		symptom, _, _ := strings.Cut(d.Reason, ". ")
-		line := fmt.Sprintf("%s: %s. %s.", d.Title(), d.DescribeResponse(), strings.TrimSuffix(symptom, "."))
+		line := fmt.Sprintf("%s: %s. %s.", d.Title(), d.DescribeResponse(), rules.FirstSentenceWithoutPeriod(d.Reason))
 		if d.Spared != nil {
 			line += " " + d.Spared.String()
 		}
@@ -67,14 +66,11 @@ func (f overview) describeChecks() (problems, hints []string) {
 		if text := strings.TrimSuffix(c.Message+"; "+c.Hint, "; "); c.Level != livecheck.LevelNote {
 			serious.add(fmt.Sprintf("%s:%d", c.File, c.Line), text)
 		} else if c.Hint != "" {
-			notes.add(c.Service, leadingMetricPattern.ReplaceAllString(text, "a metric has no "))
+			notes.add(c.Service, phrase.WithoutMetricName(text))
 		}
 	}
 	return serious.describe(), notes.describe()
 }
-
-// leadingMetricPattern matches what would repeat a note for each instrumentation.
-var leadingMetricPattern = regexp.MustCompile(`^\S+ has no `)
 
 func (f overview) describePlans() []string {
 	var g textGroups

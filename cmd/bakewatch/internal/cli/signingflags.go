@@ -2,12 +2,12 @@ package cli
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // signingKeyFileEnvVar is the default of --key.
@@ -62,7 +62,7 @@ func (p *Program) withRefusalHint(err error, hint string, args ...any) error {
 	isUnproven := errors.Is(err, authority.ErrIdentityNotProven)
 	isOutsider := mentions(err, authority.ErrVoterNotAsked) || mentions(err, authority.ErrNotInArmGroup)
 	switch {
-	case isUnproven && claimsName && strings.Contains(err.Error(), "see [person.NAME]"):
+	case isUnproven && claimsName && phrase.IsAboutUnknownPerson(err.Error()):
 		return withErrorHint(err, "name yourself with --as NAME, or sign with --key FILE; both must be in [person.NAME] of the config file")
 	case isUnproven:
 		return withErrorHint(err, "sign with --key FILE; the key must be in [person.NAME] nkeys of the config file")
@@ -75,4 +75,4 @@ func (p *Program) withRefusalHint(err error, hint string, args ...any) error {
 }
 
 // mentions is errors.Is for the daemon's errors that arrive only as text.
-func mentions(err, cause error) bool { return strings.Contains(err.Error(), cause.Error()) }
+func mentions(err, cause error) bool { return phrase.Quotes(err.Error(), cause.Error()) }

@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -231,7 +232,7 @@ func (s watchSummarizer) addControls(summary *watchSummary) {
 	for _, run := range s.Controls {
 		said := strings.Join(summary.details, " ") + cmp.Or(s.Reasoning, &rules.Reasoning{}).Blame
 		summary.details = append(summary.details, run.Summarize(s.Now.Location()))
-		if run.Result != control.Fine && !strings.Contains(said, run.Text) {
+		if run.Result != control.Fine && !phrase.Quotes(said, run.Text) {
 			summary.details = append(summary.details, run.Text)
 		}
 	}

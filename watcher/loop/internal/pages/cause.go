@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -95,14 +96,12 @@ func symptomOf(spec rules.RuleSpec) string {
 	return spec.Kind + string(spec.Options)
 }
 
-// findPodSymptom returns what follows "2 of 3 pods", so that a crash doesn't join the page about a missing image.
+// findPodSymptom keeps a crash from joining the page about a missing image.
 func findPodSymptom(spec rules.RuleSpec, e rules.Evaluation) string {
 	if spec.Kind != rules.KindPods {
 		return ""
 	}
-	sentence, _, _ := strings.Cut(e.Reason, ".")
-	_, rest, _ := strings.Cut(sentence, " pod")
-	return strings.TrimPrefix(rest, "s")
+	return " " + cmp.Or(e.Symptom, phrase.FindPodSymptom(e.Reason))
 }
 
 // findOnlyBadPart returns the route that fails ten times as often as any other, or "".

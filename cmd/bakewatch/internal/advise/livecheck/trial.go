@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 )
@@ -112,7 +113,7 @@ func (c *ruleCheck) reportCurrentValue(key string, results []rules.QueryResult) 
 	reason := strings.TrimSuffix(e.Reason, ".")
 	switch {
 	case e.Verdict == rules.VerdictBlind:
-		c.report(newFinding(LevelError, "query", key, "%s", strings.TrimPrefix(reason, "Prometheus gives no usable answer: ")).withHint("make it one number, such as with max() or sum()"))
+		c.report(newFinding(LevelError, "query", key, "%s", phrase.FindQueryProblem(reason)).withHint("make it one number, such as with max() or sum()"))
 	case e.Verdict == rules.VerdictBreached && slices.Contains(expressionKeys, key):
 		c.report(newFinding(LevelWarning, "limit-broken", key, "the limit is broken without a deployment. %s", reason).withHint("check the limit and its unit"))
 	case c.option("worse") != "":

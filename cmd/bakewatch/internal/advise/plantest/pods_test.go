@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -71,5 +72,13 @@ func TestPassOnPodStateSaysThatRequestsWerentJudged(t *testing.T) {
 	journal := runWithPod(t, "only-pods", "1x40\nannounce 1.1\nadvance 6m\nexpect outcome passed", 0)
 	if !slices.ContainsFunc(journal, func(e watcher.Entry) bool { return strings.Contains(e.Text, "Requests weren't judged.") }) {
 		t.Error("no entry says so")
+	}
+}
+
+func TestBreachOfPodsHasItsSymptomInTheWordsOfOldJournals(t *testing.T) {
+	journal := runWithPod(t, "only-pods", "0x40\nannounce 1.1\nadvance 160s\nexpect rollback 1.0", 0)
+	e := journal[slices.IndexFunc(journal, func(e watcher.Entry) bool { return e.Ruling != nil })].Ruling.DecidingEvaluation()
+	if e.Symptom == "" || e.Symptom != phrase.FindPodSymptom(e.Reason) {
+		t.Errorf("the symptom of %q is %q", e.Reason, e.Symptom)
 	}
 }

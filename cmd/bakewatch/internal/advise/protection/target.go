@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/exec"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -39,7 +40,7 @@ func (fc *Forecaster) findTarget(ctx context.Context, f facts, s Subject, previe
 	release := newRelease(*s.Plan, s.Lane)
 	release.Version = nameSuccessor(cmp.Or(announced, served[0].Name))
 	target := fc.lanes().PreviewWatch(release, s.Plan).TargetAmong(served)
-	target.DoubtReason = strings.ReplaceAll(target.DoubtReason, release.Version, nextVersion)
+	target.DoubtReason = phrase.Replace(target.DoubtReason, release.Version, nextVersion)
 	return target, condition
 }
 

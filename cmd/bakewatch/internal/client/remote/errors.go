@@ -15,6 +15,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -122,7 +123,7 @@ func (c *Client) readFailure(r request, response *http.Response) *Error {
 		return c.explainProblem(r, problem)
 	case !strings.HasPrefix(r.path, web.APIPathPrefix):
 		return c.explainRefusedEvent(problem)
-	case strings.Contains(problem.Hint, web.APIPathPrefix) || strings.Contains(problem.Hint, "the config file"):
+	case phrase.Quotes(problem.Hint, web.APIPathPrefix), phrase.IsHintOfOldDaemon(problem.Hint):
 		return c.newOlderDaemonError()
 	}
 	return c.explainStatus(response, body)
@@ -135,7 +136,7 @@ func (c *Client) newOlderDaemonError() *Error {
 func (c *Client) explainProblem(r request, p web.Problem) *Error {
 	failure := &Error{Kind: Misconfigured, text: c.cleanDetail(p.Detail), Hint: c.cleanDetail(p.Hint)}
 	switch {
-	case p.Code == web.CodeNoRoute, p.Code == web.CodeInvalid && strings.Contains(p.Detail, "json: unknown field"):
+	case p.Code == web.CodeNoRoute, p.Code == web.CodeInvalid && phrase.IsAboutUnknownField(p.Detail):
 		return c.newOlderDaemonError()
 	case refusalsByCode[p.Code] != nil:
 		failure.Kind, failure.cause, failure.Hint = Answered, refusalsByCode[p.Code], ""

@@ -2,10 +2,9 @@ package arming
 
 import (
 	"context"
-	"regexp"
-	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -39,7 +38,7 @@ func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]disa
 		case c == nil || entries[i].Partition != partition:
 		case c.DisarmedReason == "":
 			delete(orders, c.Service)
-		case strings.HasSuffix(c.DisarmedReason, disarmFileSuffix), strings.HasSuffix(c.DisarmedReason, unreadableFileSuffix):
+		case phrase.IsDisarmByFile(c.DisarmedReason):
 			// The file is no order, and only hides one.
 		default:
 			orders[c.Service] = parseDisarmOrder(c.DisarmedReason, entries[i].At)
@@ -48,16 +47,12 @@ func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]disa
 	return orders
 }
 
-var disarmOrderPattern = regexp.MustCompile(`(?s)^(?:(.*) )?\((.*?)(?:, until ([^,()]*))?\)$`)
-
 // parseDisarmOrder undoes String, because released journals have only that text. In doubt, the order never expires.
 func parseDisarmOrder(text string, at time.Time) disarmOrder {
-	order := disarmOrder{Reason: text, DisarmedAt: at}
-	if parts := disarmOrderPattern.FindStringSubmatch(text); parts != nil {
-		order.Reason, order.DisarmedBy = parts[1], parts[2]
-		if until, err := time.Parse(disarmTimeLayout, parts[3]); err == nil {
-			order.ExpiresAt = until.Add(time.Minute - 1) // the text has no seconds
-		}
+	reason, by, untilText := phrase.SplitDisarm(text)
+	order := disarmOrder{Reason: reason, DisarmedBy: by, DisarmedAt: at}
+	if until, err := time.Parse(disarmTimeLayout, untilText); err == nil {
+		order.ExpiresAt = until.Add(time.Minute - 1) // the text has no seconds
 	}
 	return order
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
@@ -118,7 +119,7 @@ func (r deadLetterReplayer) replayDeadLetter(ctx context.Context, letter nats.De
 }
 
 func (r deadLetterReplayer) replayNATSEvent(ctx context.Context, letter nats.DeadLetter) (deployment rules.Deployment, err error) {
-	if strings.Contains(letter.Reason, signing.ErrReplayed.Error()) {
+	if phrase.Quotes(letter.Reason, signing.ErrReplayed.Error()) {
 		return deployment, errors.New(letter.Reason) // the ReplayDetector may have forgotten the first use
 	}
 	in, err := r.Conn.ReadOriginalEvent(ctx, letter)

@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -152,7 +152,7 @@ func (v reviser) findStrandedPlan(next revision, partial *configs.DaemonConfig) 
 func (r *revision) explainMissing(problems configs.Problems) configs.Problems {
 	for i, p := range problems {
 		for _, k := range r.withheld {
-			if strings.Contains(p.Message, fmt.Sprintf("there is no [%s]", k)) {
+			if phrase.CallsMissing(p.Message, fmt.Sprint(k)) {
 				problems[i].Message, problems[i].Hint = fmt.Sprintf("it needs [%s], which is not applied yet", k), ""
 			}
 		}

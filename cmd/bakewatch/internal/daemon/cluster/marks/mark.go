@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -74,8 +75,7 @@ func describeEntry(lane *watcher.Lane, e watcher.Entry) string {
 	}
 	text := messages.DescribeEntry(e)
 	if e.Ruling != nil && len(e.Ruling.Reasons) > 0 { // the text only has the first sentence
-		_, evidence, _ := strings.Cut(e.Ruling.Reasons[0], ". ")
-		text = strings.TrimSpace(text + " " + evidence)
+		text = strings.TrimSpace(text + " " + phrase.AfterFirstSentence(e.Ruling.Reasons[0]))
 	}
 	if w := lane.OpenWatch; w != nil && e.Ruling != nil {
 		text = w.Deployment.Version + ": " + text
