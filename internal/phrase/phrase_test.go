@@ -71,3 +71,14 @@ func TestOddsAreGivenInWords(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadlineNamesAVersionOnlyAsAWordOfItsOwn(t *testing.T) {
+	for headline, isNamed := range map[string]bool{
+		"1.4 gets no requests": true, "The executor sees 1.3, not 1.4": true, `Its label is "1.4"`: true, "Rolled back (1.4)": true,
+		"The rollback target is 1.4.1": false, "11.4 came after it": false, "1.4% of requests fail": false, "It took 1.4s": false,
+	} {
+		if NamesVersion(headline, "1.4", false) != isNamed {
+			t.Errorf("%q: want %t", headline, isNamed)
+		}
+	}
+}

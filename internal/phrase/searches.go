@@ -3,6 +3,7 @@ package phrase
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -79,6 +80,14 @@ func After(text, other string) string { return strings.TrimPrefix(text, other) }
 
 // Replace puts words in the place of each quotation of the other text.
 func Replace(text, other, words string) string { return strings.ReplaceAll(text, other, words) }
+
+// NamesVersion is false for 600 in "1,600", and for 1.4 in "1.4.1". Among figures, a bare number never counts.
+func NamesVersion(headline, version string, hasFigures bool) bool {
+	if hasFigures && strings.Trim(version, "0123456789.") == "" {
+		return false
+	}
+	return slices.ContainsFunc(strings.Fields(headline), func(word string) bool { return strings.Trim(word, `()"',.:;?`) == version })
+}
 
 // The rest only reword or shorten. Each is tested against the code that writes its words.
 

@@ -32,7 +32,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	headline, rest := SplitFirstSentence(e.Text)
 	m.Version = cmp.Or(e.DiscoveredVersion, m.Version)
 	subject := *m
-	if phrase.Quotes(headline, m.Version) {
+	if phrase.NamesVersion(headline, m.Version, row.HasFigures) {
 		subject.Version = ""
 	}
 	m.Level, m.Title = row.Level, formatTitleWithDeployment(&subject, ": %s", headline)

@@ -22,6 +22,7 @@ type Row struct {
 	IsAboutQuestion  bool // of the watches that share a question, only one pages for it
 	MayPageAfterEnd  bool // so it says who deployed what in the ended watch
 	IsSummarized     bool // events can cause it for any made-up service, so many become one message
+	HasFigures       bool // in its first sentence, where a number is no version
 	NeedsDeployment  bool // without one, the note is damaged
 }
 
@@ -64,17 +65,17 @@ var rows = map[string]Row{
 	"no-traffic":       {Level: actions.LevelWarning, To: chat},
 	"traffic-stopped":  {Level: actions.LevelUrgent, To: pageAndChat},
 	"traffic-arrived":  {Level: actions.LevelGood, To: chat},
-	"grave-harm":       {Level: actions.LevelUrgent, To: pageAndChat},
+	"grave-harm":       {Level: actions.LevelUrgent, To: pageAndChat, HasFigures: true},
 	"grave-harm-over":  {Level: actions.LevelGood, To: chat},
-	"cold-start":       {Level: actions.LevelWarning, To: chat},
+	"cold-start":       {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"cannot-judge":     {Level: actions.LevelWarning, To: chat},
-	"task":             {Level: actions.LevelWarning, To: chat},
-	"callers":          {Level: actions.LevelWarning, To: chat},
+	"task":             {Level: actions.LevelWarning, To: chat, HasFigures: true},
+	"callers":          {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"own-signs":        {HasOwnMessage: true},
 	"clock-set":        {Level: actions.LevelWarning, To: chat},
 	"extended":         {Level: actions.LevelWarning, To: chat, MustBeUnderstood: true},
-	"stage-passed":     {Level: actions.LevelGood, To: chat},
-	"stage-held":       {Level: actions.LevelWarning, To: chat},
+	"stage-passed":     {Level: actions.LevelGood, To: chat, HasFigures: true},
+	"stage-held":       {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"elsewhere":        {Level: actions.LevelWarning, To: chat},
 	"elsewhere-lifted": {Level: actions.LevelInfo, To: chat},
 	"elsewhere-update": {IsSilent: true},
@@ -112,13 +113,13 @@ var rows = map[string]Row{
 	"rollback-job":         {IsSilent: true},
 	"rollback-job-unclear": {Level: actions.LevelWarning, To: chat},
 	"worse-since-rollback": {Level: actions.LevelUrgent, To: pageAndChat},
-	"cannot-tell-yet":      {Level: actions.LevelInfo, To: chat},
+	"cannot-tell-yet":      {Level: actions.LevelInfo, To: chat, HasFigures: true},
 	"release-ended":        {Level: actions.LevelUrgent, To: pageAndChat, MayPageAfterEnd: true},
 	"release-rest":         {Level: actions.LevelWarning, To: chat},
 	"rest-unknown":         {Level: actions.LevelUrgent, To: pageAndChat, MayPageAfterEnd: true},
 
 	// After the watch
-	"incident-totals":    {Level: actions.LevelGood, To: chat},
+	"incident-totals":    {Level: actions.LevelGood, To: chat, HasFigures: true},
 	"trouble-over":       {Level: actions.LevelGood, To: chat},
 	"fails-with-traffic": {Level: actions.LevelUrgent, To: pageAndChat, MayPageAfterEnd: true},
 	"served-well":        {IsSilent: true},

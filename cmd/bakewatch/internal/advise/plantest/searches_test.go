@@ -89,3 +89,21 @@ func TestEachSearchFindsWhatItsWriterWrites(t *testing.T) {
 		t.Error("a pass in shadow mode doesn't say what was withheld, or not as old journals do")
 	}
 }
+
+func TestPageNamesABuildWhoseNumberIsAmongItsFigures(t *testing.T) {
+	runInParallel(t, false)
+	pages := 0
+	for _, m := range collectWritten(t, "build-numbers").messages {
+		if m.Topic != string(watcher.NoteTopicGraveHarm) {
+			continue
+		}
+		pages++
+		subject, figures, _ := strings.Cut(m.Title, ": ")
+		if subject != "shop "+m.Version+" (production)" || !strings.Contains(figures, m.Version) {
+			t.Errorf("build %s pages as: %s", m.Version, m.Title)
+		}
+	}
+	if pages == 0 {
+		t.Error("no build has paged")
+	}
+}
