@@ -108,6 +108,8 @@ type LaneView struct {
 	SuspendedReason          string            `json:"set_aside,omitempty"`
 	DamageReason             string            `json:"damaged,omitempty"`
 	Hold                     release.Hold      `json:"hold,omitzero"`
+	// RenamedTo is the name that the service has by now.
+	RenamedTo string `json:"renamed_to,omitempty"`
 	// ArmGroups may allow rollbacks again. It is empty while they are armed, and if anyone may.
 	ArmGroups []string `json:"arm_groups,omitempty"`
 	// LiveMismatch is set while the executor names another version than LiveVersion.
@@ -213,6 +215,8 @@ type WatchView struct {
 	RollbackOffer *RollbackOffer `json:"rollback_offer,omitempty"`
 	// ReopenedAsWatchSeq is the later watch in which a rollback of this ended one's version was decided.
 	ReopenedAsWatchSeq uint64 `json:"reopened_as,omitempty"`
+	// RenamedTo is the name that the service has by now. Lists have it in the lane.
+	RenamedTo string `json:"renamed_to,omitempty"`
 	// LiveMismatch is that of the lane, if this is its newest watch.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 }

@@ -195,7 +195,7 @@ func describeHeritage(f FormerName, copied []string, wasCopied bool) string {
 		sentences = append(sentences, "Bakewatch has copied: "+strings.Join(copied, "; ")+".")
 	}
 	if !f.KeepsTargets {
-		sentences = append(sentences, "Rollback targets and accepted changes stay behind, because they only follow the same workload or owner.")
+		sentences = append(sentences, "Rollback targets and accepted changes stay behind, because they only follow the same workload, or the same owner if the journal still has its last watch.")
 	}
 	if w := f.Lane.OpenWatch; w != nil {
 		sentences = append(sentences, fmt.Sprintf("Watch %d of %s finishes under the name %s.", w.Seq, w.Deployment.Version, name))

@@ -84,6 +84,7 @@ func DescribeRefusal(err error) string {
 // FindWatchToReopen returns the last watch of the live version, or why no order can reopen one. It is for a lane
 // without an open watch.
 func (l Lane) FindWatchToReopen() (PastWatch, error) {
+	l.Ledger = withAdoptedWatch(l.Ledger)
 	live := l.Ledger.LastKnownLiveVersion()
 	if live != l.Ledger.expectedVersion() {
 		return PastWatch{}, fmt.Errorf("%w: %s %s was announced, but the executor last saw %s live. If that is right: %s",
@@ -155,7 +156,7 @@ func (l Lane) checkOrderMeans(order PersonRequest, live PastWatch) error {
 	switch {
 	case order.Version != live.Version:
 		return fmt.Errorf("%w: %s runs %s by now, not %s", ErrRefused, l.ID, live.Version, order.Version)
-	case order.NamedWatchSeq != 0 && !isOfLiveDeployment(live) && !slices.ContainsFunc(l.Ledger.PastWatches, isOfLiveDeployment):
+	case order.NamedWatchSeq != 0 && !isOfLiveDeployment(live) && !slices.ContainsFunc(withAdoptedWatch(l.Ledger).PastWatches, isOfLiveDeployment):
 		return fmt.Errorf("%w: watch %d is about another deployment. %s %s belongs to watch %d", ErrRefused, order.NamedWatchSeq, l.ID, live.Version, live.WatchSeq)
 	}
 	return nil

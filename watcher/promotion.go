@@ -61,7 +61,7 @@ func AdvisePromotion(ctx context.Context, desk Desk, about PromotionAdviceReques
 	if err != nil {
 		return PromotionAdvice{}, err
 	}
-	if view.Lane.Service != about.Service {
+	if view.Lane.Service != about.Service && view.RenamedTo != about.Service {
 		return PromotionAdvice{}, fmt.Errorf("service %q was never watched: %w", about.Service, ErrNotFound)
 	}
 	advice := view.PromotionAdviceFor(about.Version, about.Stage)

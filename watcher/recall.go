@@ -2,6 +2,7 @@ package watcher
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -43,7 +44,9 @@ func (l Lane) newWatchRecalledNote(in LaneInput) (Entry, bool) {
 	if in.RecalledWatch == nil || l.OpenWatch != nil {
 		return Entry{}, false
 	}
-	past, err := l.FindWatchToReopen()
+	after := l
+	after.Ledger.Ended = in.RecalledWatch
+	past, err := after.FindWatchToReopen()
 	if err != nil || past.WatchSeq != in.RecalledWatch.WatchSeq || !l.MustRecall(past) {
 		return Entry{}, false
 	}
@@ -55,4 +58,12 @@ func applyRecalledWatch(l *Lane, e Entry) {
 	if e.RecalledWatch != nil && l.OpenWatch == nil {
 		l.Ledger.Ended = e.RecalledWatch
 	}
+}
+
+// withAdoptedWatch returns the ledger by which to check an order. It is never stored, so that each watch stays in one lane.
+func withAdoptedWatch(l Ledger) Ledger {
+	if l.Ended != nil && l.Ended.Past != nil {
+		l.PastWatches = append(slices.Clip(l.PastWatches), *l.Ended.Past)
+	}
+	return l
 }

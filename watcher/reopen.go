@@ -22,6 +22,8 @@ type EndedWatch struct {
 	IsRollbackDeployment bool                     `json:"rollback,omitempty"`
 	WasRolledBackBefore  bool                     `json:"again,omitempty"`
 	IsUnannounced        bool                     `json:"unannounced,omitempty"` // only of a recalled one
+	// Past is set if it was watched under a former name, so that the lane's past watches lack it.
+	Past *PastWatch `json:"past,omitempty"`
 }
 
 // toEndedWatch is nil for a version that no event has confirmed, because the plan's authority doesn't apply to it.
@@ -33,7 +35,7 @@ func (w *Watch) toEndedWatch() *EndedWatch {
 }
 
 func (w *Watch) asEnded() *EndedWatch {
-	return &EndedWatch{w.Seq, w.Deployment, w.RollbackTarget, w.IsRollbackDeployment, w.WasRolledBackBefore, w.IsUnannounced}
+	return &EndedWatch{w.Seq, w.Deployment, w.RollbackTarget, w.IsRollbackDeployment, w.WasRolledBackBefore, w.IsUnannounced, nil}
 }
 
 // LastWatched returns the open watch as if it ended now, or the one that can be reopened, or nil.
@@ -77,6 +79,7 @@ func (w *Watch) onlyAsks() bool { return w != nil && w.reopens != nil && w.Rollb
 // tool's step, which then also ends its verification.
 func (l Lane) newReopeningEntry(in LaneInput) (Entry, bool) {
 	w, ended, ledger := l.OpenWatch, l.LastWatched(), l.Ledger
+	l.Ledger = withAdoptedWatch(ledger)
 	if in.PlanToReopen == nil || ended == nil || w != nil && w.outcomeIfSupersededNow() != OutcomeRolledBack {
 		return Entry{}, false
 	}
@@ -115,7 +118,7 @@ func (l Lane) asReopened(in LaneInput) Lane {
 }
 
 func (w *Watch) applyReopening(ledger Ledger, e Entry) {
-	past, isKnown := ledger.lastWatchOf(w.Deployment.Version)
+	past, isKnown := withAdoptedWatch(ledger).lastWatchOf(w.Deployment.Version)
 	if e.ReopensWatchSeq == 0 || ledger.Ended == nil || !isKnown {
 		return
 	}

@@ -1,9 +1,10 @@
 // Package rename says which services have got another name. It is pure, and copies nothing.
 //
-// Start reading at Plans.
+// Start reading at Plans, which finds renames, and Names, which follows them.
 package rename
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -61,6 +62,26 @@ func (ps Plans) FindSuccessor(id rules.LaneID) (found *rules.Plan) {
 		}
 	}
 	return found
+}
+
+// ListServiceRenames returns the names that no plan uses anymore, and that lead to one other service: by an alias, or
+// because all its workloads have moved there.
+func (ps Plans) ListServiceRenames(moves map[rules.LaneID]rules.LaneID) (renames []Rename) {
+	successors := map[string][]string{}
+	for from, to := range moves {
+		successors[from.Service] = append(successors[from.Service], to.Service)
+	}
+	for alias := range ps.byAlias {
+		if plan := ps.FindSuccessor(rules.LaneID{Service: alias}); plan != nil {
+			successors[alias] = []string{plan.Service} // events go by the alias too
+		}
+	}
+	for name, all := range successors {
+		if len(ps.byService[name]) == 0 && slices.Min(all) == slices.Max(all) {
+			renames = append(renames, Rename{From: rules.LaneID{Service: name}, To: rules.LaneID{Service: all[0]}})
+		}
+	}
+	return renames
 }
 
 // FindOwner returns "" for a lane without a plan.

@@ -52,7 +52,7 @@ type Owner struct {
 	announcementsCh         chan announcement
 	slotsWithoutPlan        chan struct{} // see maxAnnouncementsWithoutPlan
 	lastFullBatchOfEventsAt time.Time
-	renames                 atomic.Pointer[map[rules.LaneID][]rename.Rename] // by the new lane
+	names                   atomic.Pointer[rename.Names]
 
 	states             lanes.Slots[*laneState] // by value, each importer would compile a wrapper for every method of Lane
 	changeCount        atomic.Uint64
@@ -115,7 +115,7 @@ func NewOwner(c Config) (*Owner, error) {
 	})
 	o.frontDesk = desk.New(desk.Config{
 		Loop: o.tasks, Lanes: o.lanes, Budget: o.budget, Apply: apply, ApplyAll: o.applyInputsAndStartRollbacks,
-		Complete: complete, Releases: o.releases, HoldOf: c.HoldOf, WatchedFormerLane: o.findWatchedFormerLane,
+		Complete: complete, Releases: o.releases, HoldOf: c.HoldOf, Names: o.names.Load,
 		Journal: c.Journal, Partition: c.Partition, PartitionOfLane: c.PartitionOfLane, PlanForDeployment: c.PlanForDeployment,
 		ActiveSafetyGuardsForService: c.ActiveSafetyGuardsForService, RollbackSwitch: c.RollbackSwitch, OnCallPeopleForPlan: c.OnCallPeopleForPlan,
 		CurrentArmingPermissions: c.CurrentArmingPermissions, CurrentPeopleDirectory: c.CurrentPeopleDirectory,

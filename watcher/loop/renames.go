@@ -14,13 +14,10 @@ import (
 // FollowRenames takes all that are in force, and copies what their former lanes know. Call it regularly, because a
 // watch that is still open there may yet quarantine its version.
 func (o *Owner) FollowRenames(ctx context.Context, renames []rename.Rename) error {
-	byNewLane := map[rules.LaneID][]rename.Rename{}
-	for _, r := range renames {
-		byNewLane[r.To] = append(byNewLane[r.To], r)
-	}
-	o.renames.Store(&byNewLane)
+	names := rename.IndexNames(renames)
+	o.names.Store(names)
 	var errs []error
-	for _, ofLane := range byNewLane {
+	for _, ofLane := range names.AllNewLanes {
 		errs = append(errs, o.copyFormerLanes(ctx, ofLane))
 	}
 	return errors.Join(errs...)
@@ -53,7 +50,7 @@ func (o *Owner) copyFormerLanes(ctx context.Context, renames []rename.Rename) er
 // offerToFormerLanes lets a watch finish that began under a former name. It takes the events about its version and its
 // rollback, and ends at any other, which is then for the new lane.
 func (o *Owner) offerToFormerLanes(ctx context.Context, d rules.Deployment) (isTaken bool, err error) {
-	renames := o.listRenames()[d.LaneID()]
+	renames := o.names.Load().ListRenamesTo(d.LaneID())
 	if len(renames) == 0 {
 		return false, nil
 	}
@@ -74,28 +71,15 @@ func (o *Owner) offerToFormerLanes(ctx context.Context, d rules.Deployment) (isT
 	return false, o.copyFormerLanes(ctx, renames)
 }
 
-// listRenames returns them by their new lane.
-func (o *Owner) listRenames() map[rules.LaneID][]rename.Rename {
-	if all := o.renames.Load(); all != nil {
-		return *all
-	}
-	return nil
+func (o *Owner) isFormerLaneWatched(r rename.Rename) bool {
+	former, _ := o.lanes.Snapshot(r.From)
+	return former.OpenWatch != nil
 }
 
-// findWatchedFormerLane returns the lane that still watches a service under its former name.
-func (o *Owner) findWatchedFormerLane(id rules.LaneID) (rules.LaneID, bool) {
-	for _, r := range o.listRenames()[id] {
-		if former, _ := o.lanes.Snapshot(r.From); former.OpenWatch != nil {
-			return r.From, true
-		}
-	}
-	return rules.LaneID{}, false
-}
-
-// withoutFormerlyWatched keeps such a service from being its own neighbor, and its version from being discovered.
+// withoutFormerlyWatched keeps a service that is watched under its former name from being its own neighbor, and its version from being discovered.
 func (o *Owner) withoutFormerlyWatched(plans []rules.Plan) []rules.Plan {
-	for id := range o.listRenames() {
-		if _, isWatched := o.findWatchedFormerLane(id); isWatched {
+	for id, renames := range o.names.Load().AllNewLanes {
+		if slices.ContainsFunc(renames, o.isFormerLaneWatched) {
 			plans = slices.DeleteFunc(slices.Clone(plans), func(p rules.Plan) bool { return p.Service == id.Service })
 		}
 	}

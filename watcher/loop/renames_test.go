@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -185,6 +186,109 @@ func TestAWatchedVersionIsNotDiscoveredUnderTheNewName(t *testing.T) {
 		s.advanceFakeTime(3 * time.Minute)
 		if err != nil || !wasLookedFor.Load() {
 			t.Errorf("its versions weren't looked for after the watch: %v", err)
+		}
+	})
+}
+
+func (s renameTest) rollBackAs(name, from, to string) error {
+	ref := watcher.WatchRef{NumberEventIDOrService: name, FromVersion: from, ToVersion: to}
+	_, err := s.replicas[len(s.replicas)-1].OpenRollbackQuestion(s.t.Context(), ref, authority.NewClaimedLocalNameProof("ben"), "wrong prices")
+	return err
+}
+
+func (s renameTest) show(name string) watcher.WatchView {
+	s.t.Helper()
+	view, err := s.replicas[len(s.replicas)-1].ShowWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: name})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return view
+}
+
+func TestBothNamesLeadToTheLastWatch(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		s.follow(true)
+		if got := s.show("till"); got.Version != "1" || got.RenamedTo != "till" {
+			t.Errorf("before its first release, the new name shows %s of %s", got.Version, got.Lane)
+		}
+		s.deployAndAnnounce("bad", asTill)
+		s.advanceFakeTime(time.Hour)
+		for _, name := range []string{"checkout", "till"} {
+			if got := s.show(name); got.Version != "bad" || got.Outcome != watcher.OutcomeRolledBack {
+				t.Errorf("%s shows %s as %s", name, got.Version, got.Outcome)
+			}
+		}
+	})
+}
+
+func TestARenamedServiceGoesBackBeforeItsNextRelease(t *testing.T) {
+	for _, by := range []string{"the new name", "the former name", "the number"} {
+		runRenameTest(t, func(s renameTest) {
+			s.deployAndPass("2")
+			s.follow(true)
+			last := s.show("till")
+			name := map[string]string{"the new name": "till", "the former name": "checkout", "the number": fmt.Sprint(last.WatchSeq)}[by]
+			if !last.RollbackOffer.IsOpen() || s.rollBackAs(name, "2", "0") == nil {
+				t.Fatalf("%s: the offer is %+v, or a wrong target was taken", by, last.RollbackOffer)
+			}
+			if err := s.rollBackAs(name, "2", "1"); err != nil {
+				t.Fatalf("%s: %v", by, err)
+			}
+			s.advanceFakeTime(time.Hour)
+			ledger := s.till().Ledger
+			if ledger.LiveVersion != "1" || !slices.Contains(ledger.QuarantinedVersions, "2") || len(ledger.PastWatches) != 1 {
+				t.Errorf("%s: the new lane has %+v", by, ledger)
+			}
+			if got := s.show(last.EventID); got.Outcome != watcher.OutcomeRolledBack {
+				t.Errorf("%s: its event shows %s", by, got.Outcome)
+			}
+			if s.rollBackAs(name, "2", "1") == nil {
+				t.Errorf("%s: it went back twice", by)
+			}
+			number := fmt.Sprint(last.WatchSeq)
+			if got := s.show(number).ReopenedAsWatchSeq; got != ledger.PastWatches[0].WatchSeq {
+				t.Errorf("%s: its first watch says that watch %d rolled it back", by, got)
+			}
+			_, err := s.replicas[0].ReportFalseAlarm(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: number}, authority.NewClaimedLocalNameProof("ben"), "prices were right")
+			if got := s.till().Ledger.QuarantinedVersions; err != nil || len(got) > 0 {
+				t.Errorf("%s: after a false alarm: %v, %v", by, got, err)
+			}
+		})
+	}
+}
+
+func TestAnOrderUnderAFormerNameNeverHitsWhatItDoesNotMean(t *testing.T) {
+	for want, prepare := range map[string]func(renameTest){
+		"have stayed behind": func(s renameTest) { s.follow(false) },
+		"runs 3 by now":      func(s renameTest) { s.follow(true); s.deployAndAnnounce("3", asTill); s.advanceFakeTime(time.Hour) },
+		"can't be rolled back now": func(s renameTest) {
+			s.follow(true)
+			s.deployAndAnnounce("2", asTill, irreversibly)
+		},
+	} {
+		runRenameTest(t, func(s renameTest) {
+			s.deployAndPass("2")
+			prepare(s)
+			if err := s.rollBackAs("checkout", "2", "1"); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		})
+	}
+}
+
+func TestAServiceThatTakesOverAnotherOwnersNameKeepsItsOwnPast(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		for _, version := range []string{"a", "b"} {
+			s.deployAndAnnounce(version, asTill)
+			s.advanceFakeTime(time.Hour)
+		}
+		s.deployAndPass("2")
+		s.follow(false)
+		if got := s.show("till"); got.Version != "b" {
+			t.Errorf("it shows %s", got.Version)
+		}
+		if err := s.rollBackAs("till", "b", "a"); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -36,6 +36,7 @@ type servicePage struct {
 	Versions         []versionRow
 	Troubled         []releaseRow
 	QuarantinedCount int
+	NewLane          *rules.LaneID // if the service was renamed
 	Protection       *watcher.Protection
 	RollbackOffer    *watcher.RollbackOffer
 }
@@ -118,6 +119,9 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 		}
 		if l.Lane != p.LaneID {
 			continue
+		}
+		if l.RenamedTo != "" {
+			p.NewLane = &rules.LaneID{Service: l.RenamedTo}
 		}
 		p.Doubts = append(p.Doubts, withoutEmpty(l.SuspendedReason, l.DamageReason, l.Hold.String())...)
 		if l.DisarmedReason != "" {

@@ -152,6 +152,9 @@ func (p *Program) formatPhaseEndTime(w watcher.WatchView) string {
 }
 
 func formatLaneDetails(lane watcher.LaneView) (details []string) {
+	if lane.RenamedTo != "" {
+		details = append(details, "Renamed to "+lane.RenamedTo+".")
+	}
 	if text := lane.LiveMismatch.Text; text != "" {
 		details = append(details, rules.FirstSentenceWithoutPeriod(text)+".")
 	}

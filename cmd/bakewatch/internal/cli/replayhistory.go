@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/internal/incidents"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/history"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
@@ -73,6 +74,10 @@ func (r *historyReplay) loadPlans() error {
 // chooseLanes takes one environment of each service, because the metrics often don't tell them apart.
 func (r *historyReplay) chooseLanes() error {
 	environment := cmp.Or(r.options.environment, "production")
+	names := rename.IndexNames(rename.IndexPlans(r.plans).ListServiceRenames(nil))
+	for i, service := range r.options.services {
+		r.options.services[i] = names.ResolveService(service)
+	}
 	for _, isFallback := range []bool{false, true} {
 		for _, p := range r.plans {
 			switch {

@@ -55,6 +55,7 @@ error budget. Reports reach back as far as the journal, and about 60,000 release
 			if len(args) > 0 {
 				query = releaserow.Query{Release: args[0]}
 			}
+			p.noteOtherNames(ctx, daemon.desk, scope.Service, "bakewatch report --service")
 			read, err := p.readPast(ctx, daemon, query, fromJournal)
 			if err != nil {
 				return err

@@ -42,6 +42,9 @@ for auto. If you change what a rule asks, its record starts again.`,
 			if len(args) > 0 && owner == "" { // otherwise all services say whether there is such a team
 				query.Service = args[0]
 			}
+			if len(args) > 0 {
+				p.noteOtherNames(ctx, daemon.desk, args[0], "bakewatch rules")
+			}
 			read, err := p.readPast(ctx, daemon, query, fromJournal)
 			if err != nil {
 				return err

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
@@ -34,12 +36,20 @@ is a JSON object.`,
 			if err != nil {
 				return err
 			}
+			newName, formerNames := listOtherNames(ctx, daemon.desk, service)
 			err = daemon.followJournalSince(ctx, from, func(e watcher.Entry) error {
 				owners.addEntry(e)
 				if !owners.concerns(owner, e) {
 					return nil
 				}
-				if service != "" && e.Lane.Service != service || environment != "" && e.Lane.Environment != environment {
+				if e.NoteTopic == rename.Topic {
+					newName, formerNames = listOtherNames(ctx, daemon.desk, service)
+				}
+				isOfService := slices.Contains(append(formerNames, service, newName), e.Lane.Service)
+				if service != "" && !isOfService {
+					return nil
+				}
+				if environment != "" && e.Lane.Environment != environment {
 					return nil
 				}
 				return print(e)

@@ -52,6 +52,9 @@ func (s watchSummarizer) summarizeWatch() watchSummary {
 		summary.details = append(summary.details, s.ElsewhereText)
 	}
 	summary.details = append(summary.details, s.DescribeOddVersion(), s.DescribeDeployment())
+	if s.RenamedTo != "" {
+		summary.details = append(summary.details, s.Lane.Service+" was renamed to "+s.RenamedTo+".")
+	}
 	return summary
 }
 

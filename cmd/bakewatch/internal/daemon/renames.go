@@ -63,9 +63,12 @@ func (k *renameKeeper) Update(ctx context.Context) error {
 	}
 	moves := k.ListMoves()
 	maps.DeleteFunc(moves, func(from, to rules.LaneID) bool { return k.plans.Find(from) != nil || k.plans.Find(to) == nil })
-	var renames []rename.Rename
+	renames := k.plans.ListServiceRenames(moves)
 	var errs []error
 	newNames, watchedAs := map[string]string{}, map[string]string{}
+	for _, r := range renames { // also of a service that was never deployed, and so has no lane
+		newNames[r.From.Service] = r.To.Service
+	}
 	for from, to := range moves {
 		newNames[from.Service] = to.Service
 	}
@@ -83,19 +86,15 @@ func (k *renameKeeper) Update(ctx context.Context) error {
 			watchedAs[r.From.Service] = r.To.Service
 		}
 	}
+	k.Settings.Names.Store(rename.IndexNames(renames))
 	k.Switch.ShareOrders(watchedAs)
 	return errors.Join(errors.Join(errs...), k.copyDisarms(ctx, newNames), k.Owner.FollowRenames(ctx, renames))
 }
 
-// copyDisarms also serves a service that was never deployed, and so has no lane.
 func (k *renameKeeper) copyDisarms(ctx context.Context, newNames map[string]string) error {
 	var errs []error
 	for _, service := range slices.Sorted(maps.Keys(k.Switch.DisarmReasonsByService())) {
-		to := newNames[service]
-		if plan := k.plans.FindSuccessor(rules.LaneID{Service: service}); to == "" && plan != nil {
-			to = plan.Service
-		}
-		if to != "" && to != service {
+		if to := newNames[service]; to != "" && to != service {
 			errs = append(errs, k.Switch.CopyOrder(ctx, service, to))
 		}
 	}

@@ -69,9 +69,11 @@ func (d *Desk) newCandidateInput(deployment rules.Deployment) (watcher.Candidate
 // findCandidateByRef finds a candidate by its number or, with a version or a question, by its service. It doesn't wait for the loop.
 func (d *Desk) findCandidateByRef(ref watcher.WatchRef, question uint64) (found watcher.Candidate, err error) {
 	var names []string
+	named := d.cfg.Names().Resolve(rules.LaneID{Service: ref.NumberEventIDOrService, Environment: ref.Environment})
+	ofService := watcher.WatchRef{NumberEventIDOrService: named.Service, Environment: named.Environment, CandidateVersion: ref.CandidateVersion}
 	for l := range d.cfg.Lanes.Snapshots {
 		for _, c := range l.Candidates {
-			if c.Seq != 0 && (ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10) || isCandidateOfServiceMeant(l, c, ref, question)) {
+			if c.Seq != 0 && (ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10) || isCandidateOfServiceMeant(l, c, ofService, question)) {
 				found, names = c, append(names, fmt.Sprintf("%d (%s in %s)", c.Seq, c.Deployment.Version, l.ID))
 			}
 		}

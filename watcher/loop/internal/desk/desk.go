@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/budget"
@@ -28,8 +29,7 @@ type Config struct {
 	ApplyAll func(context.Context, []lanes.Input) []error
 	// Complete returns an input as Apply would pass it to the lane.
 	Complete func(*lanes.State, watcher.LaneInput) watcher.LaneInput
-	// WatchedFormerLane returns the lane whose open watch began under a former name of this one.
-	WatchedFormerLane func(rules.LaneID) (rules.LaneID, bool)
+	Names    func() *rename.Names
 
 	// These are those of loop.Config.
 	Journal                      watcher.Journal
@@ -54,6 +54,9 @@ type Desk struct {
 func New(c Config) *Desk {
 	if c.HoldOf == nil {
 		c.HoldOf = func(rules.LaneID) release.Hold { return release.Hold{} }
+	}
+	if c.Names == nil {
+		c.Names = func() *rename.Names { return nil }
 	}
 	return &Desk{cfg: c}
 }
@@ -96,6 +99,7 @@ func (d *Desk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watche
 		view = d.addLaterEvents(ctx, ref, d.completeEndedWatchView(ctx, view, last))
 	}
 	view.Release, view.Hold = d.ReleaseOf(view), d.cfg.HoldOf(view.Lane)
+	view.RenamedTo = d.cfg.Names().FindNewName(view.Lane)
 	return view, nil
 }
 

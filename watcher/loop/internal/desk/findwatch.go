@@ -5,28 +5,32 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
 
-// findWatch finds a watch by its number, its event's ID or its service, in this order. Of a service
-// it returns the open watch or the last one. If several lanes match, it asks for the environment.
+// findWatch finds a watch by its number, its event's ID or its service, in this order. Of a service it returns the open
+// watch or the last one, under any of its names. If several lanes match, it asks for the environment.
 func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State, error) {
-	ref = d.followFormerName(ref)
-	for _, is := range []watchMatcher{newWatchMatcherByNumber(ref.NumberEventIDOrService), newWatchMatcherByEventID(ref.NumberEventIDOrService), newWatchMatcherByServiceName(ref.NumberEventIDOrService)} {
+	name, names := ref.NumberEventIDOrService, d.cfg.Names()
+	for _, is := range []watchMatcher{newWatchMatcherByNumber(name), newWatchMatcherByEventID(name), newWatchMatcherByService(names, ref)} {
 		var best watcher.WatchView
 		var in *lanes.State
 		for _, h := range d.cfg.Lanes.All {
-			if ref.Environment != "" && ref.Environment != h.ID.Environment || ref.SkipsFeatureFlagLanes && h.ID.FeatureFlag != "" {
+			if !isInScope(names, ref, h.ID) {
 				continue
 			}
 			view, ok := d.findNewestMatchingWatchInLane(h, is)
-			if ok && in != nil {
-				return watcher.WatchView{}, nil, fmt.Errorf("%w: %q matches %s and %s: add the environment or use the watch's number", watcher.ErrRefused, ref.NumberEventIDOrService, in.ID, h.ID)
+			if !ok {
+				continue
 			}
-			if ok {
+			if in != nil && names.Resolve(in.ID) != names.Resolve(h.ID) {
+				return watcher.WatchView{}, nil, fmt.Errorf("%w: %q matches %s and %s: add the environment or use the watch's number", watcher.ErrRefused, name, in.ID, h.ID)
+			}
+			if in == nil || isMoreCurrent(names, h.Lane, in.Lane) {
 				best, in = view, h
 			}
 		}
@@ -37,29 +41,20 @@ func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State,
 	return watcher.WatchView{}, nil, d.watchNotFoundError(ref)
 }
 
-// followFormerName lets a service's new name stand for its watch that began under the former one.
-func (d *Desk) followFormerName(ref watcher.WatchRef) watcher.WatchRef {
-	var named []rules.LaneID
-	for _, h := range d.cfg.Lanes.All {
-		isInEnvironment := ref.Environment == "" || ref.Environment == h.ID.Environment
-		if isInEnvironment && h.ID.Service == ref.NumberEventIDOrService && h.ID.FeatureFlag == "" {
-			named = append(named, h.ID)
-		}
+func isInScope(names *rename.Names, ref watcher.WatchRef, id rules.LaneID) bool {
+	if ref.SkipsFeatureFlagLanes && id.FeatureFlag != "" {
+		return false
 	}
-	if len(named) != 1 {
-		return ref
-	}
-	if former, isWatched := d.cfg.WatchedFormerLane(named[0]); isWatched {
-		ref.NumberEventIDOrService, ref.Environment = former.Service, former.Environment
-	}
-	return ref
+	return ref.Environment == "" || ref.Environment == id.Environment || names.Means(id.Service, ref.Environment, id) ||
+		names.Means(ref.NumberEventIDOrService, ref.Environment, id)
 }
 
 func (d *Desk) watchNotFoundError(ref watcher.WatchRef) error {
 	var elsewhere []string
+	names := d.cfg.Names()
 	for _, h := range d.cfg.Lanes.All {
 		switch id, unannounced := h.ID, h.Ledger.History().List(history.Unannounced); {
-		case id.Service != ref.NumberEventIDOrService, ref.SkipsFeatureFlagLanes && id.FeatureFlag != "":
+		case !names.Means(ref.NumberEventIDOrService, "", id), ref.SkipsFeatureFlagLanes && id.FeatureFlag != "":
 		case h.Ledger.History().Expected().Version == "" && len(unannounced) > 0:
 			return fmt.Errorf("%w: %s has no watch, because %s was never announced", watcher.ErrNotFound, id, unannounced[len(unannounced)-1])
 		case h.Ledger.History().Expected().Version == "" && len(h.Candidates) > 0: // it was only prepared
@@ -77,27 +72,31 @@ func (d *Desk) watchNotFoundError(ref watcher.WatchRef) error {
 }
 
 // watchMatcher reports whether a reference matches a watch.
-type watchMatcher func(service string, watch uint64, events []string) bool
+type watchMatcher func(lane rules.LaneID, watch uint64, events []string) bool
 
 func newWatchMatcherByNumber(name string) watchMatcher {
-	return func(_ string, watch uint64, _ []string) bool { return name == strconv.FormatUint(watch, 10) }
+	return func(_ rules.LaneID, watch uint64, _ []string) bool { return name == strconv.FormatUint(watch, 10) }
 }
 
 func newWatchMatcherByEventID(name string) watchMatcher {
-	return func(_ string, _ uint64, events []string) bool { return slices.Contains(events, name) }
+	return func(_ rules.LaneID, _ uint64, events []string) bool { return slices.Contains(events, name) }
 }
 
-func newWatchMatcherByServiceName(name string) watchMatcher {
-	return func(service string, _ uint64, _ []string) bool { return name == service }
+func newWatchMatcherByService(names *rename.Names, ref watcher.WatchRef) watchMatcher {
+	return func(lane rules.LaneID, _ uint64, _ []string) bool {
+		return names.Means(ref.NumberEventIDOrService, ref.Environment, lane)
+	}
 }
+
+func isAnyWatch(rules.LaneID, uint64, []string) bool { return true }
 
 // findNewestMatchingWatchInLane returns the lane's newest matching watch.
 func (d *Desk) findNewestMatchingWatchInLane(h *lanes.State, is watchMatcher) (watcher.WatchView, bool) {
-	if w := h.OpenWatch; w != nil && is(h.ID.Service, w.Seq, append(w.OtherEventIDs(), w.Deployment.EventID)) {
+	if w := h.OpenWatch; w != nil && is(h.ID, w.Seq, append(w.OtherEventIDs(), w.Deployment.EventID)) {
 		return d.viewOfOpenWatch(h), true
 	}
 	for i, past := range slices.Backward(h.Ledger.PastWatches) {
-		if is(h.ID.Service, past.WatchSeq, append(slices.Clip(past.OtherEventIDs), past.EventID)) {
+		if is(h.ID, past.WatchSeq, append(slices.Clip(past.OtherEventIDs), past.EventID)) {
 			view := past.ToView(h.ID)
 			view.Acceptances = h.Ledger.Accepted.Of(rules.Deployment{Version: past.Version, Commit: past.Commit})
 			view.GitText, view.AwaitedPullRequest = h.Ledger.DescribeProposal(past.WatchSeq)

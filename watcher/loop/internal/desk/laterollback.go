@@ -1,6 +1,7 @@
 package desk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,26 +16,30 @@ import (
 // OfferRollback says what an order to roll back the lane's live version would do. It returns nil while a watch is open,
 // and for a lane without one that has ended. It doesn't wait for the loop.
 func (d *Desk) OfferRollback(ctx context.Context, id rules.LaneID) *watcher.RollbackOffer {
-	offer, _ := d.prepareLateOrder(ctx, id)
-	return offer
+	return d.prepareLateOrder(ctx, id).offer
 }
 
-// prepareLateOrder also returns the watch that the lane must recall first, or nil.
-func (d *Desk) prepareLateOrder(ctx context.Context, id rules.LaneID) (*watcher.RollbackOffer, *watcher.EndedWatch) {
+func (d *Desk) prepareLateOrder(ctx context.Context, id rules.LaneID) lateOrder {
+	id = d.findLaneForOrders(id)
 	snapshot, _ := d.cfg.Lanes.Snapshot(id)
 	l := *snapshot.Lane
-	if l.OpenWatch != nil || len(l.Ledger.PastWatches) == 0 {
-		return nil, nil
+	watched := d.findLaneOfLastWatch(l)
+	if watched.OpenWatch != nil || len(watched.Ledger.PastWatches) == 0 {
+		return lateOrder{}
 	}
-	past, err := l.FindWatchToReopen()
+	past, err := watched.FindWatchToReopen()
 	var recalled *watcher.EndedWatch
 	if err == nil && l.MustRecall(past) {
-		recalled, err = d.recallWatch(ctx, l, past)
-		l.Ledger.Ended = recalled
+		recalled, err = d.recallWatch(ctx, watched, past)
+	}
+	if recalled != nil && watched.ID != id {
+		recalled, err = d.adoptWatch(l, watched, *recalled, past)
 	}
 	if err != nil {
-		return &watcher.RollbackOffer{WatchSeq: past.WatchSeq, From: l.Ledger.LastKnownLiveVersion(), Refusal: watcher.DescribeRefusal(err)}, nil
+		offer := watcher.RollbackOffer{WatchSeq: past.WatchSeq, From: watched.Ledger.LastKnownLiveVersion(), Refusal: watcher.DescribeRefusal(err)}
+		return lateOrder{offer: &offer, refusal: err}
 	}
+	l.Ledger.Ended = cmp.Or(recalled, l.Ledger.Ended)
 	in := watcher.LaneInput{
 		Now: d.cfg.Loop.Now(), ActiveSafetyGuards: d.cfg.ActiveSafetyGuardsForService(id.Service), PlanToReopen: d.cfg.PlanForDeployment(l.Ledger.Ended.Deployment),
 	}
@@ -42,10 +47,13 @@ func (d *Desk) prepareLateOrder(ctx context.Context, id rules.LaneID) (*watcher.
 		in.OnCall = d.cfg.OnCallPeopleForPlan(*plan)
 		in.ActiveSafetyGuards.BudgetSpentReason = d.cfg.Budget.PreviewSpentReason(id, plan, in.Now)
 	}
-	return new(l.OfferRollback(past, in)), recalled
+	return lateOrder{offer: new(l.OfferRollback(past, in)), recalled: recalled}
 }
 
 func (d *Desk) recallWatch(ctx context.Context, l watcher.Lane, past watcher.PastWatch) (*watcher.EndedWatch, error) {
+	if !l.MustRecall(past) {
+		return l.LastWatched(), nil
+	}
 	journal, keepsHistory := d.cfg.Journal.(watcher.WatchHistoryReader)
 	if !keepsHistory {
 		return l.RecallWatch(past, nil), nil
@@ -61,10 +69,11 @@ func (d *Desk) recallWatch(ctx context.Context, l watcher.Lane, past watcher.Pas
 // addLaterEvents completes the view of an ended watch with what became of its version since, and what people can do.
 func (d *Desk) addLaterEvents(ctx context.Context, ref watcher.WatchRef, view watcher.WatchView) watcher.WatchView {
 	l, _ := d.cfg.Lanes.Snapshot(view.Lane)
-	view.ReopenedAsWatchSeq = l.FindLaterRollback(view.WatchSeq)
+	view.ReopenedAsWatchSeq = cmp.Or(d.findRollbackUnderNewName(l.Lane, view.WatchSeq), l.FindLaterRollback(view.WatchSeq))
 	past, _ := l.FindWatchToReopen()
 	isLive := past.EventID == view.EventID && past.Version == view.Version
-	if isLive || ref.NumberEventIDOrService == view.Lane.Service {
+	isLive = isLive && d.findLaneOfLastWatch(*l.Lane).ID == l.ID
+	if isLive || d.cfg.Names().Means(ref.NumberEventIDOrService, "", view.Lane) {
 		view.RollbackOffer = d.OfferRollback(ctx, view.Lane)
 	}
 	return view
@@ -73,7 +82,8 @@ func (d *Desk) addLaterEvents(ctx context.Context, ref watcher.WatchRef, view wa
 // lateOrder is what an order needs from outside the loop if the lane has no open watch.
 type lateOrder struct {
 	offer    *watcher.RollbackOffer
-	recalled *watcher.EndedWatch
+	recalled *watcher.EndedWatch // the lane must recall it first
+	refusal  error               // why there is no watch to reopen
 }
 
 func (d *Desk) findLateOrder(ctx context.Context, ref watcher.WatchRef) (late lateOrder, err error) {
@@ -84,7 +94,7 @@ func (d *Desk) findLateOrder(ctx context.Context, ref watcher.WatchRef) (late la
 		return err
 	})
 	if err == nil {
-		late.offer, late.recalled = d.prepareLateOrder(ctx, id)
+		late = d.prepareLateOrder(ctx, id)
 	}
 	return late, err
 }
@@ -105,12 +115,15 @@ func checkNeedsNoConfirmation(found watcher.WatchView, ref watcher.WatchRef, off
 }
 
 // confirmOrder adds the versions that the person has named to the request, and checks them against the lane.
-func (d *Desk) confirmOrder(ctx context.Context, h *lanes.State, ref watcher.WatchRef, late lateOrder, request *watcher.PersonRequest) error {
+func (d *Desk) confirmOrder(ctx context.Context, h *lanes.State, ref watcher.WatchRef, named uint64, late lateOrder, request *watcher.PersonRequest) error {
 	if ref.FromVersion == "" || ref.ToVersion == "" {
 		return fmt.Errorf("%w: name both versions, from and to", watcher.ErrRefused)
 	}
 	request.Version, request.Target, request.IsConfirmed = ref.FromVersion, ref.ToVersion, true
-	request.NamedWatchSeq = findNamedWatch(h, ref)
+	request.NamedWatchSeq = named
+	if late.refusal != nil && h.OpenWatch == nil {
+		return late.refusal
+	}
 	if late.recalled != nil {
 		if err := d.cfg.Apply(ctx, h.ID, watcher.LaneInput{RecalledWatch: late.recalled}); err != nil {
 			return err

@@ -34,6 +34,7 @@ func (d *Desk) ListLanesInDetail() ([]watcher.LaneView, error) {
 			// Disarming changes no lane, so the loop can't publish it.
 			view := l.View(d.cfg.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason)
 			view.Hold, view.Owner = d.cfg.HoldOf(l.ID), d.findOwner(l.Lane)
+			view.RenamedTo = d.cfg.Names().FindNewName(l.ID)
 			views = append(views, view)
 		}()
 	}

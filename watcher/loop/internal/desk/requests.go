@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -98,10 +99,14 @@ func (d *Desk) requestRollback(ctx context.Context, ref watcher.WatchRef, order 
 	}
 	request := newPersonRequest(order)
 	request.Version, request.IsForRelease = found.Version, ref.WholeRelease
-	request.ChoosesTarget, request.Scope.With = ref.ChoosesTarget, ref.WithServices
+	request.ChoosesTarget, request.Scope.With = ref.ChoosesTarget, d.resolveServices(ref.WithServices)
+	named := findNamedWatch(h, ref)
+	if id := d.findLaneForOrders(h.ID); id != h.ID {
+		h = d.cfg.Lanes.Get(id)
+	}
 	if ref.FromVersion == "" && ref.ToVersion == "" && !ref.ChoosesTarget {
 		err = checkNeedsNoConfirmation(found, ref, late.offer)
-	} else if err = d.confirmOrder(ctx, h, ref, late, request); errors.Is(err, watcher.ErrRefused) {
+	} else if err = d.confirmOrder(ctx, h, ref, named, late, request); errors.Is(err, watcher.ErrRefused) {
 		err = errors.Join(err, d.recordRefusedOrderInLane(ctx, h, order, err))
 	}
 	if err != nil {
@@ -130,9 +135,19 @@ func (d *Desk) requestRollback(ctx context.Context, ref watcher.WatchRef, order 
 	if err != nil {
 		return watcher.WatchView{}, nil, err
 	}
-	view, _ := d.findNewestMatchingWatchInLane(h, newWatchMatcherByServiceName(h.ID.Service))
+	view, _ := d.findNewestMatchingWatchInLane(h, isAnyWatch)
 	view.Release = d.ReleaseOf(view)
 	return view, nil, nil
+}
+
+// resolveServices adds the new names to a list with commas. A part that is being watched may still have its former one.
+func (d *Desk) resolveServices(list string) string {
+	for name := range strings.SplitSeq(list, ",") {
+		if now := d.cfg.Names().FindNewName(rules.LaneID{Service: name}); now != "" {
+			list += "," + now
+		}
+	}
+	return list
 }
 
 // countRollbackRequestAsVote records the request as the first vote, if the person may vote.
@@ -158,6 +173,13 @@ func (d *Desk) ReportFalseAlarm(ctx context.Context, ref watcher.WatchRef, by au
 	var last uint64
 	err = d.cfg.Loop.Call(ctx, func(ctx context.Context) error {
 		found, h, err := d.findWatch(ref)
+		if err != nil {
+			return err
+		}
+		if later := d.findRollbackUnderNewName(h.Lane, found.WatchSeq); later != 0 { // that lane has the quarantine
+			ref = watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(later, 10)}
+			found, h, err = d.findWatch(ref)
+		}
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ func (g Gate) adviseFromStore(ctx context.Context, lane rules.LaneID, about watc
 		return advice, false
 	}
 	view, err := g.ShowWatch(ctx, watcher.WatchRef{NumberEventIDOrService: lane.Service, Environment: lane.Environment, SkipsFeatureFlagLanes: true})
-	if err != nil || view.Lane != lane {
+	if err != nil || g.Receiver.Settings.Names.Load().Resolve(view.Lane) != lane {
 		return advice, false
 	}
 	switch {

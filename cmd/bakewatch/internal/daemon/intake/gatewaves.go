@@ -13,6 +13,8 @@ import (
 
 // AdvisePromotion is called by watcher.AdvisePromotion. Other environments can hold a rollout, but never abort it.
 func (g Gate) AdvisePromotion(ctx context.Context, about watcher.PromotionAdviceRequest) (watcher.PromotionAdvice, error) {
+	named := g.Receiver.Settings.Names.Load().Resolve(rules.LaneID{Service: about.Service, Environment: about.Environment})
+	about.Service, about.Environment = named.Service, named.Environment
 	advice, err := g.adviseOnRollout(ctx, about)
 	if err == nil && advice.Verdict != watcher.PromotionVerdictRollBack {
 		if reason := g.findHoldByEnvironments(ctx, rules.LaneID{Service: advice.Service, Environment: advice.DeployedEnvironment}, advice.WatchSeq); reason != "" {

@@ -20,6 +20,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -67,8 +68,9 @@ func (c *Current) WithLatestPlans(f *Snapshot) *Snapshot {
 // Current holds the active Snapshot. Its methods read that of the moment.
 type Current struct {
 	atomic.Pointer[Snapshot]
-	AtStart *configs.DaemonConfig // for what only changes with a restart
-	Lanes   atomic.Pointer[Lanes] // nil unless this replica is active
+	AtStart *configs.DaemonConfig        // for what only changes with a restart
+	Lanes   atomic.Pointer[Lanes]        // nil unless this replica is active
+	Names   atomic.Pointer[rename.Names] // as the active replica has found them
 }
 
 // PlansIn returns the plans that cover an environment.
