@@ -1,23 +1,25 @@
 package watcher
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 )
 
 // ArmingChange says that rollbacks were disarmed or armed.
 type ArmingChange struct {
-	Service        string `json:"service"`            // or AllServicesWildcard
+	Service        string `json:"service"`            // or AllServicesWildcard, or "team NAME"
 	DisarmedReason string `json:"disarmed,omitempty"` // empty: armed
 	// ArmGroups names those who may undo a disarm, as text; empty: anyone may.
 	ArmGroups string `json:"arm_groups,omitempty"`
 	// IsByOutsider means that whoever has disarmed is in none of them.
 	IsByOutsider bool `json:"by_outsider,omitempty"`
+	// Stored is the order behind DisarmedReason. It is nil for the disarm file, and in entries of older versions.
+	Stored *disarm.Order `json:"stored,omitempty"`
 }
 
 // HowToArm follows the news that rollbacks are disarmed.
@@ -70,33 +72,9 @@ func (h ArmingHistory) NextChangeNote(disarmReasonsByService map[string]string, 
 	for _, service := range slices.Concat(disarmed, slices.Sorted(maps.Keys(journaled))) {
 		if reason := disarmReasonsByService[service]; reason != journaled[service] {
 			change, order := ArmingChange{Service: service, DisarmedReason: reason}, ordersByService[service]
-			text := change.describe(order, disarmed)
-			if h.partition != "" {
-				text += " This applies to partition " + h.partition + "."
-			}
+			text := disarm.State{Reasons: disarmReasonsByService}.DescribeChange(service, cmp.Or(order, &authority.Vote{}).Person, h.partition)
 			return Entry{Kind: EntryNoted, ArmingChange: &change, Order: order, Text: text}, true
 		}
 	}
 	return Entry{}, false
-}
-
-func (c ArmingChange) describe(order *authority.Vote, disarmedServices []string) string {
-	scope := c.Service
-	if scope == AllServicesWildcard {
-		scope = "all services"
-	}
-	if c.DisarmedReason != "" {
-		return fmt.Sprintf("Rollbacks are disarmed for %s. Reason: %s.", scope, c.DisarmedReason)
-	}
-	cause := "The disarm has expired or was removed."
-	if order != nil {
-		cause = order.Person + " gave the command."
-	}
-	switch {
-	case slices.Contains(disarmedServices, AllServicesWildcard):
-		return fmt.Sprintf("Rollbacks of %s are no longer disarmed separately, but still for all services. %s", scope, cause)
-	case c.Service == AllServicesWildcard && len(disarmedServices) > 0:
-		scope += " except " + rules.JoinAnd(disarmedServices)
-	}
-	return fmt.Sprintf("Rollbacks are allowed again for %s. %s", scope, cause)
 }

@@ -52,7 +52,7 @@ const MaxPersonReasonLength = 1000
 
 // RollbackArmingOrder forbids or allows rollbacks.
 type RollbackArmingOrder struct {
-	Service              string                  `json:"service,omitempty"` // empty: every service
+	Service              string                  `json:"service,omitempty"` // empty: every service; "team NAME": those of that owner
 	RequesterProof       authority.IdentityProof `json:"by"`
 	DisarmedReason       string                  `json:"reason,omitempty"`
 	AllowsUnknownService bool                    `json:"force,omitempty"` // accept an unknown service
@@ -67,7 +67,7 @@ const AllServicesWildcard = "*"
 // ArmableServiceLister is an optional interface of a RollbackSwitch. With it, misspelled services are
 // refused, and disarmed services are listed even if they were never deployed.
 type ArmableServiceLister interface {
-	DisarmReasonsByService() map[string]string // keys are services or AllServicesWildcard
+	DisarmReasonsByService() map[string]string // keys are services, "team NAME" or AllServicesWildcard
 	PlannedServices() []string                 // services that have a plan
 }
 

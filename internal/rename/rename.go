@@ -92,6 +92,14 @@ func (ps Plans) FindOwner(id rules.LaneID) string {
 	return ""
 }
 
+// ListOwners returns one for each plan of the service.
+func (ps Plans) ListOwners(service string) (owners []string) {
+	for _, p := range ps.byService[service] {
+		owners = append(owners, p.Owner)
+	}
+	return owners
+}
+
 func covers(p *rules.Plan, id rules.LaneID) bool {
 	return id.Environment == "" || p.CoversEnvironment(id.Environment)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -12,11 +13,12 @@ import (
 func newArmingMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
 	m, change := actions.Message{Topic: "armed", Level: actions.LevelInfo, At: e.At}, e.ArmingChange
 	m.Title, m.Lines = SplitFirstSentence(e.Text)
-	command, isOfAll := "bakewatch arm", change.Service == watcher.AllServicesWildcard
+	isOfAll := change.Service == watcher.AllServicesWildcard
+	m.Owner = disarm.FindTeam(change.Service)
 	if isOfAll {
 		m.ProblemID = "disarmed" + prefixNonEmpty("-", e.Partition)
-	} else {
-		m.Service, command = change.Service, command+" --service "+change.Service
+	} else if m.Owner == "" {
+		m.Service = change.Service
 	}
 	if change.DisarmedReason == "" {
 		if isOfAll {
@@ -28,7 +30,7 @@ func newArmingMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
 	if change.ArmGroups != "" {
 		addPageLines(&m, "Only someone in "+change.ArmGroups+" can undo this.")
 	}
-	addPageLines(&m, "Bakewatch keeps watching, but only notifies you. To allow rollbacks again: "+command)
+	addPageLines(&m, "Bakewatch keeps watching, but only notifies you. To allow rollbacks again: "+disarm.ArmCommand(change.Service))
 	if !isOfAll || !change.IsByOutsider {
 		return m, chatAudienceOnly
 	}
@@ -47,7 +49,7 @@ func ChannelsForArmingChange(change watcher.ArmingChange, ofDaemon rules.Notific
 	}
 	add(ofDaemon)
 	for _, plan := range plans {
-		if change.Service == watcher.AllServicesWildcard || change.Service == plan.Service {
+		if slices.Contains([]string{disarm.AllKey, plan.Service, disarm.TeamKey(plan.Owner)}, change.Service) {
 			add(plan.NotificationChannels)
 		}
 	}

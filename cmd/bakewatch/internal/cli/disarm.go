@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -33,7 +36,7 @@ func newDisarmRollbacksCommand(p *Program) *cobra.Command {
 		Use:   "disarm",
 		Short: "Forbid rollbacks, for all services, a team's or one; Bakewatch only notifies you",
 		Long: `Forbid rollbacks, for all services or one. Bakewatch continues to watch, but only notifies you.
---owner disarms each service that the team has now.
+--owner disarms a team, including the services that it gets later.
 Every affected team is notified. This expires after 4 hours. Only people in the config file's
 arm_groups may disarm for longer, or arm again. If anyone else disarms all services, they are paged.
 
@@ -72,7 +75,7 @@ func newArmRollbacksCommand(p *Program) *cobra.Command {
 		Use:   "arm",
 		Short: "Allow rollbacks again",
 		Long: `Allow rollbacks again. You must be in one of the daemon's arm_groups. Use the same --service,
---owner or --local as for "bakewatch disarm".
+--owner or --local as for "bakewatch disarm". Each ends only its own disarm.
 
 After lost entries or a restore, Bakewatch asks before a rollback until a version has passed.
 --after-damage ends that too. First check that "bakewatch list" knows what is live, and announce
@@ -106,22 +109,51 @@ func (a *rollbackArmingOptions) addFlags(p *Program, cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("service", "owner", "file")
 }
 
-// give returns the services of the owner that have obeyed, or none without --owner.
+// give returns the services of the owner, or none without --owner.
 func (a rollbackArmingOptions) give(ctx context.Context, desk watcher.Desk, order watcher.RollbackArmingOrder, send func(context.Context, watcher.RollbackArmingOrder) error) ([]string, error) {
-	sendFor := func(ctx context.Context, service string) error {
+	sendFor := func(service string) error {
 		ctx, cancel := withDaemonRequestTimeout(ctx)
 		defer cancel()
-		order.Service, order.AllowsUnknownService = service, a.allowUnknownService
+		order.Service = service
 		return send(ctx, order)
 	}
 	if a.owner == "" {
-		return nil, sendFor(ctx, a.service)
+		order.AllowsUnknownService = a.allowUnknownService
+		return nil, sendFor(a.service)
 	}
-	done, err := orderForServicesOf(ctx, desk, a.owner, sendFor)
-	if err != nil && len(done) > 0 { // not wrapped, because a refusal would mean that nothing has changed
-		err = fmt.Errorf("the command is in force only for %s: %s", rules.JoinAnd(done), err.Error())
+	lanes, err := listLanesInTime(ctx, desk)
+	if err != nil {
+		return nil, err
 	}
-	return done, err
+	if err := checkOwnerHasPlan(ctx, desk, a.owner, lanes); err != nil {
+		return nil, err
+	}
+	err = sendFor(disarm.TeamKey(a.owner)) // never by force, or an older daemon would take it for a service
+	isDaemonOlder := errors.Is(err, watcher.ErrRefused) && phrase.IsAboutUnknownService(err.Error())
+	if err != nil && !isDaemonOlder {
+		return nil, err
+	}
+	services, err := listServicesOf(ctx, desk, a.owner)
+	if !isDaemonOlder {
+		return services, nil // the order is in force even if the list isn't whole
+	}
+	return services, sendOneByOne(services, err, sendFor)
+}
+
+// sendOneByOne is for a daemon up to 0.5.0, which has no order for a team.
+func sendOneByOne(services []string, listErr error, send func(service string) error) error {
+	err, done := listErr, 0
+	for _, service := range services {
+		if refusal := send(service); refusal != nil {
+			err = refusal
+			break
+		}
+		done++
+	}
+	if err != nil && done > 0 { // not wrapped, because a refusal would mean that nothing has changed
+		return fmt.Errorf("the command is in force only for %s: %s", rules.JoinAnd(services[:done]), err.Error())
+	}
+	return err
 }
 
 func (p *Program) disarmRollbacks(ctx context.Context, daemon *daemonClient, a rollbackArmingOptions) error {
@@ -137,10 +169,13 @@ func (p *Program) disarmRollbacks(ctx context.Context, daemon *daemonClient, a r
 		return withErrorHint(err, "if NATS is down, run this on the daemon's machine: bakewatch disarm --local --reason …")
 	}
 	p.noteOnlyPartition()
-	return p.printRollbackArmingReport(rollbackArmingReport{
+	report := rollbackArmingReport{
 		Service: a.service, Owner: a.owner, Services: services, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration, ChangedBy: by.Subject,
-		ArmGroups: findArmGroups(ctx, daemon.desk, a.service),
-	})
+	}
+	for _, l := range report.listDisarmed(ctx, daemon.desk) {
+		report.ArmGroups = l.ArmGroups
+	}
+	return p.printRollbackArmingReport(report)
 }
 
 func (p *Program) armRollbacks(ctx context.Context, daemon *daemonClient, a rollbackArmingOptions) error {
@@ -156,7 +191,14 @@ func (p *Program) armRollbacks(ctx context.Context, daemon *daemonClient, a roll
 		fmt.Fprintf(p.stderr, "Rollbacks are still disarmed by the file %s. To remove it: bakewatch arm --file %s\n", file, file)
 	}
 	p.noteOnlyPartition()
-	return p.printRollbackArmingReport(rollbackArmingReport{IsArmed: true, Service: a.service, Owner: a.owner, Services: services, ChangedBy: by.Subject})
+	report := rollbackArmingReport{IsArmed: true, Service: a.service, Owner: a.owner, Services: services, ChangedBy: by.Subject}
+	if a.service != "" || a.owner != "" {
+		report.StillDisarmed = map[string]string{}
+		for _, l := range report.listDisarmed(ctx, daemon.desk) {
+			report.StillDisarmed[l.Lane.Service] = l.DisarmedReason
+		}
+	}
+	return p.printRollbackArmingReport(report)
 }
 
 func (p *Program) withArmingHint(err error) error {
@@ -169,16 +211,14 @@ func (p *Program) withArmingHint(err error) error {
 	return p.withRefusalHint(err, "nothing was changed")
 }
 
-// findArmGroups returns none if anyone may arm, or if the daemon doesn't say.
-func findArmGroups(ctx context.Context, desk watcher.Desk, service string) (groups []string) {
-	lanes, _ := listLanesInTime(ctx, desk) // the disarm is in force even if this fails
-	for _, l := range lanes {
-		if service == "" || l.Lane.Service == service {
-			groups = append(groups, l.ArmGroups...)
-		}
-	}
-	slices.Sort(groups)
-	return slices.Compact(groups)
+// listDisarmed returns those of the order's lanes that are disarmed now, under the names that they have by now.
+func (r rollbackArmingReport) listDisarmed(ctx context.Context, desk watcher.Desk) []watcher.LaneView {
+	lanes, _ := listLanesInTime(ctx, desk) // the order is in force even if this fails
+	service := cmp.Or(findNewName(lanes, r.Service), r.Service)
+	return slices.DeleteFunc(keepLanesOf(r.Owner, lanes), func(l watcher.LaneView) bool {
+		isOther := service != "" && l.Lane.Service != service
+		return isOther || l.DisarmedReason == ""
+	})
 }
 
 // rollbackDisarmFilePath returns the absolute path of the file that disarms the daemon on this machine, so that the
@@ -236,6 +276,8 @@ type rollbackArmingReport struct {
 	ArmGroups      []string       `json:"arm_groups,omitempty"`
 	Owner          string         `json:"owner,omitempty"`
 	Services       []string       `json:"services,omitempty"` // of that owner
+	// StillDisarmed has the reasons of those that another order holds, by service.
+	StillDisarmed map[string]string `json:"still_disarmed,omitempty"`
 }
 
 func (p *Program) printRollbackArmingReport(state rollbackArmingReport) error {
@@ -245,18 +287,15 @@ func (p *Program) printRollbackArmingReport(state rollbackArmingReport) error {
 	of, arm := "all services", "bakewatch arm"
 	switch {
 	case state.Service != "":
-		of, arm = state.Service, arm+" --service "+state.Service
+		of, arm = state.Service, disarm.ArmCommand(state.Service)
 	case state.Owner != "":
-		of, arm = rules.JoinAnd(state.Services), arm+" --owner "+state.Owner
+		of, arm = cmp.Or(rules.JoinAnd(state.Services), disarm.TeamKey(state.Owner)), disarm.ArmCommand(disarm.TeamKey(state.Owner))
 	case state.DisarmFile != "":
 		arm += " --file " + state.DisarmFile
 	}
 	out := p.newTerminalPrinter()
 	if state.IsArmed {
-		if state.Service+state.Owner == "" {
-			of += `, except those that were disarmed in another way, such as by name. "bakewatch list" shows them`
-		}
-		out.printLine(greenStyle, "Rollbacks are allowed again for %s.", of)
+		p.printArmed(state, of)
 		return nil
 	}
 	out.printLine(yellowStyle, "Rollbacks are disarmed for %s: %s. Bakewatch only notifies you.", of, strings.TrimSuffix(state.DisarmedReason, "."))
@@ -268,4 +307,20 @@ func (p *Program) printRollbackArmingReport(state rollbackArmingReport) error {
 		out.printLine(noStyle, "Only someone in %s can do that.", rules.JoinOr(state.ArmGroups))
 	}
 	return nil
+}
+
+func (p *Program) printArmed(state rollbackArmingReport, of string) {
+	out := p.newTerminalPrinter()
+	switch {
+	case state.Service+state.Owner == "":
+		of += `, except those that were disarmed in another way, such as by name. "bakewatch list" shows them`
+	case len(state.StillDisarmed) > 0:
+		of = rules.JoinAnd(slices.DeleteFunc(slices.Clone(state.Services), func(service string) bool { return state.StillDisarmed[service] != "" }))
+	}
+	if of != "" {
+		out.printLine(greenStyle, "Rollbacks are allowed again for %s.", of)
+	}
+	for _, service := range slices.Sorted(maps.Keys(state.StillDisarmed)) {
+		out.printLine(yellowStyle, "%s is still disarmed by another order: %s.", service, strings.TrimSuffix(state.StillDisarmed[service], "."))
+	}
 }

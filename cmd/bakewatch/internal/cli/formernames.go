@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/watcher"
@@ -20,14 +21,21 @@ func listOtherNames(ctx context.Context, desk watcher.Desk, service string) (new
 	defer cancel()
 	lanes, _ := desk.ListLanes(ctx)
 	for _, l := range lanes {
-		switch {
-		case l.RenamedTo == service:
+		if l.RenamedTo == service {
 			formerNames = append(formerNames, l.Lane.Service)
-		case l.RenamedTo != "" && l.Lane.Service == service:
-			newName = l.RenamedTo
 		}
 	}
-	return newName, formerNames
+	slices.Sort(formerNames)
+	return findNewName(lanes, service), slices.Compact(formerNames)
+}
+
+func findNewName(lanes []watcher.LaneView, service string) string {
+	for _, l := range lanes {
+		if l.Lane.Service == service && l.RenamedTo != "" {
+			return l.RenamedTo
+		}
+	}
+	return ""
 }
 
 // noteOtherNames is for commands about the past, which stays under the name that it had.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -47,7 +49,7 @@ func (o laneOwners) addEntry(e watcher.Entry) {
 	}
 }
 
-// concerns is also true for a disarm of all services.
+// concerns is also true for a disarm of the team, or of all services.
 func (o laneOwners) concerns(owner string, e watcher.Entry) bool {
 	switch {
 	case owner == "":
@@ -62,7 +64,7 @@ func (o laneOwners) concerns(owner string, e watcher.Entry) bool {
 			return true
 		}
 	}
-	return e.ArmingChange.Service == watcher.AllServicesWildcard
+	return e.ArmingChange.Service == watcher.AllServicesWildcard || e.ArmingChange.Service == disarm.TeamKey(owner)
 }
 
 // check refuses an owner without a lane, because after a typo an empty answer would look fine.
@@ -104,31 +106,17 @@ func fetchOwners(ctx context.Context, desk watcher.Desk, owner string) (laneOwne
 	return owners, owners.check(owner, "no plan has")
 }
 
-// orderForServicesOf begins with those that were deployed, because listing the others can take seconds. It returns
-// the services that have obeyed.
-func orderForServicesOf(ctx context.Context, desk watcher.Desk, owner string, order func(ctx context.Context, service string) error) (done []string, err error) {
-	owners := laneOwners{}
-	for _, list := range []func(context.Context, watcher.Desk) ([]watcher.LaneView, error){listLanesInTime, fetchProtection} {
-		lanes, err := list(ctx, desk)
-		if err != nil {
-			return done, err
-		}
-		owners.addLanes(lanes)
-		for _, l := range keepLanesOf(owner, lanes) {
-			if slices.Contains(done, l.Lane.Service) {
-				continue
-			}
-			if err := order(ctx, l.Lane.Service); err != nil {
-				return done, err
-			}
-			done = append(done, l.Lane.Service)
+// listServicesOf also has those that were never deployed, which can take seconds.
+func listServicesOf(ctx context.Context, desk watcher.Desk, owner string) (services []string, _ error) {
+	deployed, errDeployed := listLanesInTime(ctx, desk)
+	planned, errPlanned := fetchProtection(ctx, desk)
+	for _, l := range keepLanesOf(owner, slices.Concat(deployed, planned)) {
+		if disarm.FindTeam(l.Lane.Service) == "" {
+			services = append(services, l.Lane.Service)
 		}
 	}
-	slices.Sort(done)
-	if len(done) > 0 {
-		return done, nil
-	}
-	return nil, owners.check(owner, "no plan has")
+	slices.Sort(services)
+	return slices.Compact(services), cmp.Or(errDeployed, errPlanned)
 }
 
 func listLanesInTime(ctx context.Context, desk watcher.Desk) ([]watcher.LaneView, error) {

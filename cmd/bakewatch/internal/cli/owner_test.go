@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -32,25 +33,30 @@ func (d ownersDesk) ListLanes(context.Context) (lanes []watcher.LaneView, _ erro
 	return lanes, nil
 }
 
-func TestAnOrderForAnOwnerReachesEachOfItsServicesOnce(t *testing.T) {
+func TestAnOrderForAnOwnerIsOneUnlessTheDaemonIsOlder(t *testing.T) {
 	var got []string
-	give := func(owner, refused string) ([]string, error) {
+	give := func(owner string, refused ...string) ([]string, error) {
 		got = nil
-		return rollbackArmingOptions{owner: owner}.give(t.Context(), ownersDesk{}, watcher.RollbackArmingOrder{}, func(_ context.Context, o watcher.RollbackArmingOrder) error {
-			if o.Service == refused {
-				return watcher.ErrRefused
+		options := rollbackArmingOptions{owner: owner, allowUnknownService: true}
+		return options.give(t.Context(), ownersDesk{}, watcher.RollbackArmingOrder{}, func(_ context.Context, o watcher.RollbackArmingOrder) error {
+			if slices.Contains(refused, o.Service) && !o.AllowsUnknownService {
+				return fmt.Errorf("%w: unknown service %q", watcher.ErrRefused, o.Service) // the words of 0.5.0
 			}
 			got = append(got, o.Service)
 			return nil
 		})
 	}
-	if _, err := give("payments", "none"); err != nil || !slices.Equal(got, []string{"till", "ledger"}) {
-		t.Errorf("got %v, %v", got, err)
+	both := []string{"ledger", "till"}
+	if services, err := give("payments"); err != nil || !slices.Equal(got, []string{"team payments"}) || !slices.Equal(services, both) {
+		t.Errorf("sent %v for %v: %v", got, services, err)
 	}
-	if _, err := give("payments", "ledger"); errors.Is(err, watcher.ErrRefused) || !strings.Contains(err.Error(), "in force only for till") {
+	if _, err := give("payments", "team payments"); err != nil || !slices.Equal(got, both) {
+		t.Errorf("an older daemon got %v: %v", got, err)
+	}
+	if _, err := give("payments", "team payments", "till"); errors.Is(err, watcher.ErrRefused) || !strings.Contains(err.Error(), "in force only for ledger") {
 		t.Errorf("after a refusal: %v", err)
 	}
-	if _, err := give("paymnts", "none"); !errors.Is(err, errUnknownOwner) || len(got) > 0 {
+	if _, err := give("paymnts"); !errors.Is(err, errUnknownOwner) || len(got) > 0 {
 		t.Errorf("after a typo: %v, %v", got, err)
 	}
 }
@@ -68,6 +74,8 @@ func TestTailOfAnOwnerFollowsItsPlans(t *testing.T) {
 		{watcher.Entry{Lane: find}, false},
 		{watcher.Entry{ArmingChange: &watcher.ArmingChange{Service: "find"}}, false},
 		{watcher.Entry{ArmingChange: &watcher.ArmingChange{Service: "ledger"}}, true},
+		{watcher.Entry{ArmingChange: &watcher.ArmingChange{Service: "team payments"}}, true},
+		{watcher.Entry{ArmingChange: &watcher.ArmingChange{Service: "team search"}}, false},
 		{watcher.Entry{ArmingChange: &watcher.ArmingChange{Service: watcher.AllServicesWildcard}}, true},
 		{watcher.Entry{Lane: find, Plan: &rules.Plan{Owner: "payments"}}, true},
 		{watcher.Entry{Lane: find}, true},

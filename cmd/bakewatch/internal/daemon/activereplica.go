@@ -86,12 +86,13 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 			letGo(loop.ErrAnotherReplicaMayBeActive)
 		}
 	})
+	renamed := d.newRenameKeeper(owner)
+	renamed.ShareWatches() // before any of them can decide
 	owned := newTaskGroup(owning)
 	owned.startTask("watches", func(ctx context.Context) error { return owner.Run(ctx, maxShutdownDelayByRollback) })
 	messages := newTaskGroup(owned.ctx)
 	messages.startTask("notifications", func(ctx context.Context) error { return d.sender.Run(ctx, owner, channels) })
 	messages.startTask("commit statuses", func(ctx context.Context) error { return d.sender.RunStatuses(ctx, statuses) })
-	renamed := d.newRenameKeeper(owner)
 	d.renames.Store(renamed)
 	defer d.renames.Store(nil)
 	_ = renamed.Update(ctx) // before any event; its task tries again, and logs an error

@@ -196,7 +196,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 }
 
 func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
-	d.rollbackSwitch = arming.New(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.clock, d.settings.Services, d.cfg.Log)
+	d.rollbackSwitch = arming.New(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.clock, d.settings, d.cfg.Log)
 	if err := d.rollbackSwitch.Refresh(ctx); err != nil {
 		return fmt.Errorf("read whether rollbacks are disarmed: %w", err)
 	}

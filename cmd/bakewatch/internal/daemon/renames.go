@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,6 @@ type renameKeeper struct {
 	Log             *slog.Logger
 
 	mu            sync.Mutex
-	indexed       *settings.Snapshot
 	plans         rename.Plans
 	ownersByWatch map[uint64]string
 }
@@ -58,14 +58,12 @@ func (k *renameKeeper) Run(ctx context.Context) error {
 func (k *renameKeeper) Update(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if config := k.Settings.Load(); config != k.indexed {
-		k.indexed, k.plans = config, rename.IndexPlans(config.PlansInForce)
-	}
+	k.plans = k.Settings.IndexPlans()
 	moves := k.ListMoves()
 	maps.DeleteFunc(moves, func(from, to rules.LaneID) bool { return k.plans.Find(from) != nil || k.plans.Find(to) == nil })
 	renames := k.plans.ListServiceRenames(moves)
 	var errs []error
-	newNames, watchedAs := map[string]string{}, map[string]string{}
+	newNames := map[string]string{}
 	for _, r := range renames { // also of a service that was never deployed, and so has no lane
 		newNames[r.From.Service] = r.To.Service
 	}
@@ -82,13 +80,24 @@ func (k *renameKeeper) Update(ctx context.Context) error {
 			continue
 		}
 		renames, newNames[r.From.Service] = append(renames, r), r.To.Service
-		if lane.OpenWatch != nil {
-			watchedAs[r.From.Service] = r.To.Service
-		}
 	}
 	k.Settings.Names.Store(rename.IndexNames(renames))
-	k.Switch.ShareOrders(watchedAs)
+	k.ShareWatches()
 	return errors.Join(errors.Join(errs...), k.copyDisarms(ctx, newNames), k.Owner.FollowRenames(ctx, renames))
+}
+
+// ShareWatches tells the switch whose orders hold for the open watches. It needs no running loop.
+func (k *renameKeeper) ShareWatches() {
+	names, byService := k.Settings.Names.Load(), map[string]arming.Watched{}
+	for lane := range k.Owner.AllLanes {
+		if w := lane.OpenWatch; w != nil {
+			known := byService[lane.ID.Service]
+			known.NewName = cmp.Or(known.NewName, names.FindNewName(lane.ID))
+			known.Owners = append(known.Owners, w.Plan.Owner)
+			byService[lane.ID.Service] = known
+		}
+	}
+	k.Switch.SetWatched(byService)
 }
 
 func (k *renameKeeper) copyDisarms(ctx context.Context, newNames map[string]string) error {

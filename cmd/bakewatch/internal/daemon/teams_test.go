@@ -1,12 +1,16 @@
 package daemon
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -50,5 +54,87 @@ func TestADisarmFollowsARenameOnceAlsoAcrossARestart(t *testing.T) {
 	expectNoErrors(t, r.role.owner.Load().DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "store", RequesterProof: ana, DisarmedReason: "a test"}))
 	if r.activeSafetyGuardsForService("shop").DisarmedReason == "" {
 		t.Error("the watch that finishes under the former name may still roll back")
+	}
+}
+
+func (r *reloadTest) order(send func(watcher.Desk, context.Context, watcher.RollbackArmingOrder) error, key, reason string) {
+	r.t.Helper()
+	order := watcher.RollbackArmingOrder{Service: key, RequesterProof: authority.NewClaimedLocalNameProof("ana"), DisarmedReason: reason}
+	expectNoErrors(r.t, send(r.role.owner.Load(), r.t.Context(), order))
+}
+
+func (r *reloadTest) expectDisarmed(service, reason string) {
+	r.t.Helper()
+	if got := r.rollbackSwitch.DisarmReason(service); !strings.HasPrefix(got, reason) || (got == "") != (reason == "") {
+		r.t.Errorf("%s is disarmed for %q, want %q", service, got, reason)
+	}
+}
+
+func (r *reloadTest) announceShop() {
+	publishTestDeployment(r.t, r.Daemon, rules.Deployment{
+		EventID: "e", Service: "shop", Environment: "production", Version: "1", Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: time.Now(),
+	})
+	r.expectPost("/team", "is being watched")
+}
+
+func TestATeamsDisarmIsOneOrder(t *testing.T) {
+	r := startReloadTest(t, "")
+	r.announceShop()
+	r.order(watcher.Desk.DisarmRollbacks, "team team", "a load test")
+	r.expectPost("/team", "bakewatch arm --owner team")
+
+	r.writePlanOf("till", "") // it replaces the plan of shop, whose watch goes on
+	expectNoErrors(t, r.ReloadConfig(t.Context()))
+	r.stop()
+	r.start()
+	r.expectDisarmed("till", "a load test")
+	r.expectDisarmed("shop", "a load test")
+	r.expectDisarmed("other", "")
+	lanes, err := r.role.owner.Load().ListLanes(t.Context())
+	if err != nil || len(lanes) != 2 || lanes[0].Lane.Service != "till" || lanes[0].DisarmedReason == "" {
+		t.Errorf("the list has %+v, %v", lanes, err)
+	}
+
+	r.order(watcher.Desk.DisarmRollbacks, "till", "a migration")
+	r.order(watcher.Desk.ArmRollbacks, "till", "")
+	r.expectPost("/team", "Rollbacks of till are no longer disarmed separately, but still for team team")
+	r.order(watcher.Desk.DisarmRollbacks, "till", "a migration")
+	r.order(watcher.Desk.ArmRollbacks, "team team", "")
+	r.expectPost("/team", "Rollbacks are allowed again for team team except till")
+	r.expectDisarmed("till", "a migration")
+	r.expectDisarmed("shop", "")
+	if got := len(regexp.MustCompile(`(?m)^/team .*load test`).FindAllString(r.posts.String(), -1)); got != 1 {
+		t.Errorf("the team got %d messages about its disarm", got)
+	}
+}
+
+func TestOnlyAnUnknownServiceIsRefusedAsOne(t *testing.T) {
+	r := startReloadTest(t, "")
+	r.announceShop()
+	for key, isService := range map[string]bool{"shpo": true, "team taem": false} {
+		err := r.role.owner.Load().DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: key, RequesterProof: authority.NewClaimedLocalNameProof("ana")})
+		if !errors.Is(err, watcher.ErrRefused) || phrase.IsAboutUnknownService(err.Error()) != isService {
+			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
+func TestOrdersAndTheGateFollowAFormerName(t *testing.T) {
+	r := startReloadTest(t, "")
+	r.announceShop()
+	r.order(watcher.Desk.DisarmRollbacks, "shop", "a migration")
+	r.writePlanOf("store", "aliases = ['shop', 'never-deployed']")
+	expectNoErrors(t, r.ReloadConfig(t.Context()))
+	r.expectPost("/team", "Rollbacks are disarmed for store")
+	r.order(watcher.Desk.ArmRollbacks, "shop", "")
+	r.expectDisarmed("store", "")
+	r.expectDisarmed("shop", "")
+	r.order(watcher.Desk.DisarmRollbacks, "never-deployed", "a test")
+	r.expectDisarmed("store", "a test")
+	for _, name := range []string{"shop", "store", "never-deployed"} {
+		advice, err := watcher.AdvisePromotion(t.Context(), r.newHistoryDesk(r.role.owner.Load()), watcher.PromotionAdviceRequest{Service: name})
+		if err != nil || advice.Version != "1" {
+			t.Errorf("the gate of %s says %+v, %v", name, advice, err)
+		}
 	}
 }

@@ -50,7 +50,7 @@ var movedDeclarations = strings.NewReplacer(
 	"integrations/nats.JournalVerificationReport ", "integrations/nats/internal/journal.VerificationReport ",
 	"integrations/nats.TLSFiles ", "integrations/nats/internal/link.TLSFiles ",
 	"daemon.signedBodyRecord ", "daemon/intake.signedBodyRecord ",
-	"daemon.storedRollbackDisarmOrder ", "daemon/arming.disarmOrder ",
+	"cmd/bakewatch/internal/daemon.storedRollbackDisarmOrder ", "internal/disarm.Order ",
 	"daemon.trackedHold ", "daemon/holds.trackedHold ",
 	"bakewatch/internal/cluster", "bakewatch/internal/daemon/cluster",
 	"bakewatch/internal/scaffold", "bakewatch/internal/advise/scaffold",

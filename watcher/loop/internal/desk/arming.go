@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -24,8 +24,27 @@ type RollbackSwitch interface {
 	ArmServiceOrAll(ctx context.Context, service, by string) error
 }
 
+// teamSwitch is a RollbackSwitch that also takes the orders of teams.
+type teamSwitch interface {
+	ListOwners(service string) []string
+	FindOrder(key, reason string) *disarm.Order
+}
+
+// readDisarms returns the zero State for a switch that doesn't list its orders.
+func (d *Desk) readDisarms() (state disarm.State) {
+	if lister, ok := d.cfg.RollbackSwitch.(watcher.ArmableServiceLister); ok {
+		state.Reasons = lister.DisarmReasonsByService()
+		state.ListServices = lister.PlannedServices
+	}
+	if teams, ok := d.cfg.RollbackSwitch.(teamSwitch); ok {
+		state.ListOwners = teams.ListOwners
+	}
+	return state
+}
+
 // DisarmRollbacks implements watcher.Desk.
 func (d *Desk) DisarmRollbacks(ctx context.Context, request watcher.RollbackArmingOrder) error {
+	request.Service = d.cfg.Names().ResolveService(request.Service)
 	duration := cmp.Or(time.Duration(request.DisarmDuration), authority.EmergencyDisarmDuration)
 	return d.checkAndRunArmingOrder(ctx, authority.OrderDisarm, request, func(person string) error {
 		return d.cfg.RollbackSwitch.DisarmServiceOrAll(ctx, request.Service, person, request.DisarmedReason, duration)
@@ -34,9 +53,26 @@ func (d *Desk) DisarmRollbacks(ctx context.Context, request watcher.RollbackArmi
 
 // ArmRollbacks implements watcher.Desk.
 func (d *Desk) ArmRollbacks(ctx context.Context, request watcher.RollbackArmingOrder) error {
+	request.Service = d.cfg.Names().ResolveService(request.Service)
 	return d.checkAndRunArmingOrder(ctx, authority.OrderArm, request, func(person string) error {
-		return d.cfg.RollbackSwitch.ArmServiceOrAll(ctx, request.Service, person)
+		for _, name := range d.listNames(request.Service) {
+			if err := d.cfg.RollbackSwitch.ArmServiceOrAll(ctx, name, person); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
+}
+
+// listNames returns the service's former names that are disarmed, and then its own. In that order, no copy brings an order back.
+func (d *Desk) listNames(service string) (names []string) {
+	reasons := d.readDisarms().Reasons
+	for _, r := range d.cfg.Names().ListRenamesTo(rules.LaneID{Service: service}) {
+		if reasons[r.From.Service] != "" {
+			names = append(names, r.From.Service)
+		}
+	}
+	return append(names, service)
 }
 
 func (d *Desk) checkAndRunArmingOrder(ctx context.Context, kind authority.VoteChoice, request watcher.RollbackArmingOrder, setSwitch func(person string) error) error {
@@ -55,17 +91,22 @@ func (d *Desk) checkAndRunArmingOrder(ctx context.Context, kind authority.VoteCh
 	}
 	d.armingMu.Lock()
 	defer d.armingMu.Unlock()
+	key, ordersByService := cmp.Or(request.Service, disarm.AllKey), map[string]*authority.Vote{}
+	for _, name := range d.listNames(key) {
+		ordersByService[name] = &order
+	}
 	if err := setSwitch(order.Person); err != nil {
 		return err
 	}
-	d.appendArmingChanges(ctx, map[string]*authority.Vote{cmp.Or(request.Service, watcher.AllServicesWildcard): &order})
+	d.appendArmingChanges(ctx, ordersByService)
 	if kind != authority.OrderArm || !request.ClearsDamage {
 		return nil
 	}
 	return d.cfg.Loop.Call(ctx, func(ctx context.Context) error {
 		var inputs []lanes.Input
+		state := d.readDisarms()
 		for _, h := range d.cfg.Lanes.All {
-			if h.Ledger.DamagedEntrySeq != 0 && cmp.Or(request.Service, h.ID.Service) == h.ID.Service {
+			if h.Ledger.DamagedEntrySeq != 0 && state.Covers(key, d.cfg.Names().ResolveService(h.ID.Service)) {
 				inputs = append(inputs, lanes.Input{Lane: h.ID, LaneInput: watcher.LaneInput{DamageClearance: &order}})
 			}
 		}
@@ -84,8 +125,17 @@ func (d *Desk) checkServiceOfArmingOrder(ctx context.Context, order watcher.Roll
 		known = d.deployedPlannedOrDisarmedServices(catalog)
 		return nil
 	})
-	if err != nil || slices.Contains(known, order.Service) {
+	if err != nil {
 		return err
+	}
+	state, owner := d.readDisarms(), disarm.FindTeam(order.Service)
+	switch {
+	case state.Reasons[order.Service] != "", slices.ContainsFunc(known, func(service string) bool { return state.Covers(order.Service, service) }):
+		return nil
+	case owner != "" && d.cfg.Partition != "": // the team's services may be in another one, and may come here later
+		return nil
+	case owner != "":
+		return fmt.Errorf("%w: no plan has the owner %q", watcher.ErrRefused, owner)
 	}
 	return fmt.Errorf("%w: unknown service %q: it has no deployment and no plan; known services: %s", watcher.ErrRefused, order.Service, formatNameList(known))
 }
@@ -100,7 +150,7 @@ func (d *Desk) deployedPlannedOrDisarmedServices(catalog watcher.ArmableServiceL
 		names = append(names, h.ID.Service)
 	}
 	slices.Sort(names)
-	names = slices.DeleteFunc(names, func(name string) bool { return name == watcher.AllServicesWildcard })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == watcher.AllServicesWildcard || disarm.FindTeam(name) != "" })
 	return slices.Compact(names)
 }
 
@@ -122,14 +172,30 @@ func (d *Desk) viewsOfDisarmedServicesWithoutLane(lanes []watcher.LaneView) []wa
 	if !ok {
 		return nil
 	}
-	orders := catalog.DisarmReasonsByService()
+	state, isShown := d.readDisarms(), map[string]bool{}
 	for _, view := range lanes {
-		delete(orders, view.Lane.Service)
-		delete(orders, watcher.AllServicesWildcard)
+		isShown[view.Lane.Service], isShown[disarm.AllKey], isShown[disarm.TeamKey(view.Owner)] = true, true, true
 	}
 	var views []watcher.LaneView
-	for _, service := range slices.Sorted(maps.Keys(orders)) {
-		views = append(views, watcher.LaneView{Lane: rules.LaneID{Service: service}, DisarmedReason: orders[service]})
+	add := func(service, owner, reason string) {
+		if reason != "" && !isShown[service] {
+			views = append(views, watcher.LaneView{Lane: rules.LaneID{Service: service}, Owner: owner, DisarmedReason: reason})
+			isShown[service], isShown[disarm.TeamKey(owner)] = true, true
+		}
+	}
+	for key := range state.Reasons {
+		owner := disarm.FindTeam(key)
+		if owner == "" {
+			continue
+		}
+		for _, service := range catalog.PlannedServices() {
+			if state.Covers(key, service) {
+				add(service, owner, state.FindReason(service))
+			}
+		}
+	}
+	for key, reason := range state.Reasons {
+		add(key, disarm.FindTeam(key), reason)
 	}
 	return views
 }
@@ -142,14 +208,18 @@ func (d *Desk) RecordArmingChanges(ctx context.Context) {
 }
 
 func (d *Desk) appendArmingChanges(ctx context.Context, ordersByService map[string]*authority.Vote) {
-	lister, ok := d.cfg.RollbackSwitch.(watcher.ArmableServiceLister)
-	if !ok {
+	if _, ok := d.cfg.RollbackSwitch.(watcher.ArmableServiceLister); !ok {
 		return
 	}
-	reasons := lister.DisarmReasonsByService()
+	state := d.readDisarms()
 	// The switch is set even if this fails. The error is logged, and the next call tries again.
 	_ = d.cfg.Budget.AppendArmingNotes(ctx, func(h watcher.ArmingHistory) (watcher.Entry, bool) {
-		e, hasChange := h.NextChangeNote(reasons, ordersByService)
+		e, hasChange := h.NextChangeNote(state.Reasons, ordersByService)
+		if teams, ok := d.cfg.RollbackSwitch.(teamSwitch); ok && hasChange {
+			key := e.ArmingChange.Service
+			e.Text = state.DescribeChange(key, cmp.Or(e.Order, &authority.Vote{}).Person, d.cfg.Partition)
+			e.ArmingChange.Stored = teams.FindOrder(key, state.Reasons[key])
+		}
 		if hasChange && e.Order != nil && e.ArmingChange.DisarmedReason != "" {
 			may := d.cfg.CurrentArmingPermissions()
 			e.ArmingChange.ArmGroups = rules.JoinOr(may.GroupNames)

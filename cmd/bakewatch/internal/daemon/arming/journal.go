@@ -2,8 +2,8 @@ package arming
 
 import (
 	"context"
-	"time"
 
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -22,7 +22,7 @@ func (s *Switch) KeepJournaledOrders(ctx context.Context, journal watcher.Journa
 	s.isActive = func() bool { return ctx.Err() == nil }
 	s.refreshMu.Unlock()
 	for service, order := range foldDisarmOrders(entries, partition) {
-		if !order.isExpiredAt(s.clock.Now()) && order.String() != (*s.storedDisarmReasonsByService.Load())[service] {
+		if !order.IsExpiredAt(s.clock.Now()) && order.String() != (*s.storedDisarmReasonsByService.Load())[service] {
 			if err := s.storeUnlessShorter(ctx, service, order); err != nil {
 				return err
 			}
@@ -31,28 +31,20 @@ func (s *Switch) KeepJournaledOrders(ctx context.Context, journal watcher.Journa
 	return nil
 }
 
-func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]disarmOrder {
-	orders := map[string]disarmOrder{}
+func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]disarm.Order {
+	orders := map[string]disarm.Order{}
 	for i := range entries {
 		switch c := entries[i].ArmingChange; {
 		case c == nil || entries[i].Partition != partition:
 		case c.DisarmedReason == "":
 			delete(orders, c.Service)
+		case c.Stored != nil:
+			orders[c.Service] = *c.Stored
 		case phrase.IsDisarmByFile(c.DisarmedReason):
 			// The file is no order, and only hides one.
 		default:
-			orders[c.Service] = parseDisarmOrder(c.DisarmedReason, entries[i].At)
+			orders[c.Service] = disarm.ParseOrder(c.DisarmedReason, entries[i].At)
 		}
 	}
 	return orders
-}
-
-// parseDisarmOrder undoes String, because released journals have only that text. In doubt, the order never expires.
-func parseDisarmOrder(text string, at time.Time) disarmOrder {
-	reason, by, untilText := phrase.SplitDisarm(text)
-	order := disarmOrder{Reason: reason, DisarmedBy: by, DisarmedAt: at}
-	if until, err := time.Parse(disarmTimeLayout, untilText); err == nil {
-		order.ExpiresAt = until.Add(time.Minute - 1) // the text has no seconds
-	}
-	return order
 }

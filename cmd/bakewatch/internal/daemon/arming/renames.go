@@ -17,7 +17,7 @@ func (s *Switch) CopyOrder(ctx context.Context, from, to string) error {
 	s.refreshMu.Lock()
 	order, isDisarmed := s.orders[from]
 	s.refreshMu.Unlock()
-	if !isDisarmed || order.isExpiredAt(s.clock.Now()) {
+	if !isDisarmed || order.IsExpiredAt(s.clock.Now()) {
 		return nil
 	}
 	key, text := from+" "+to, order.String()
@@ -33,14 +33,4 @@ func (s *Switch) CopyOrder(ctx context.Context, from, to string) error {
 		return err
 	}
 	return s.factStore.Put(ctx, copiedFactKind, key, []byte(text))
-}
-
-// ShareOrders makes the orders for new names hold for the watches that finish under former ones. It takes the new names by the former.
-func (s *Switch) ShareOrders(newNames map[string]string) { s.newNames.Store(&newNames) }
-
-func (s *Switch) findNewName(service string) string {
-	if newNames := s.newNames.Load(); newNames != nil {
-		return (*newNames)[service]
-	}
-	return ""
 }

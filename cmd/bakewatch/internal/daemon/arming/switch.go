@@ -15,6 +15,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -28,72 +29,48 @@ type Switch struct {
 	log                          *slog.Logger
 	storedDisarmReasonsByService atomic.Pointer[map[string]string] // from NATS; also for watcher.AllServicesWildcard
 
-	services func() []string
-	newNames atomic.Pointer[map[string]string] // see ShareOrders
+	plans   Plans
+	watched atomic.Pointer[map[string]Watched] // by service
 
 	refreshMu sync.Mutex // one refresh at a time, so that an older state can't replace a newer one
 	expiryMu  sync.Mutex // so that a new order isn't deleted in place of an expired one
 
 	// Guarded by refreshMu.
-	orders   map[string]disarmOrder // by service
-	isActive func() bool            // see KeepJournaledOrders
+	orders   map[string]disarm.Order // by service
+	isActive func() bool             // see KeepJournaledOrders
 }
-
-// These are in journals, and are read from there.
-const (
-	disarmTimeLayout     = "2006-01-02 15:04 MST"
-	disarmFileSuffix     = ", until bakewatch arm --local)"
-	unreadableFileSuffix = " exists but can't be read"
-)
 
 var _ watcher.ArmableServiceLister = (*Switch)(nil)
 
-type disarmOrder struct {
-	DisarmedBy string    `json:"by"`
-	Reason     string    `json:"reason"`
-	DisarmedAt time.Time `json:"at"`
-	ExpiresAt  time.Time `json:"until,omitzero"` // zero: never, as older versions of Bakewatch promised
-}
-
-func decodeDisarmOrder(fact nats.Fact) (order disarmOrder) {
+func decodeDisarmOrder(fact nats.Fact) (order disarm.Order) {
 	if json.Unmarshal(fact.Value, &order) != nil {
-		return disarmOrder{Reason: "unreadable order"} // still disarmed
+		return disarm.Order{Reason: "unreadable order"} // still disarmed
 	}
 	return order
 }
 
-func (o disarmOrder) isExpiredAt(at time.Time) bool {
-	return !o.ExpiresAt.IsZero() && !at.Before(o.ExpiresAt)
-}
-
-func (o disarmOrder) outlasts(other disarmOrder) bool {
-	return o.ExpiresAt.IsZero() || !other.ExpiresAt.IsZero() && o.ExpiresAt.After(other.ExpiresAt)
-}
-
-func (o disarmOrder) String() string {
-	details := o.DisarmedBy
-	if !o.ExpiresAt.IsZero() {
-		details += ", until " + o.ExpiresAt.Format(disarmTimeLayout)
-	}
-	return strings.TrimSpace(o.Reason + " (" + details + ")")
+// Plans are those in force.
+type Plans interface {
+	Services() []string
+	ListOwners(service string) []string
 }
 
 // New returns a switch that needs a Refresh before it is read.
-func New(facts *nats.FactStore, file string, c *clock.Steady, services func() []string, log *slog.Logger) *Switch {
-	return &Switch{factStore: facts, disarmFilePath: file, clock: c, services: services, log: log, isActive: func() bool { return false }}
+func New(facts *nats.FactStore, file string, c *clock.Steady, plans Plans, log *slog.Logger) *Switch {
+	return &Switch{factStore: facts, disarmFilePath: file, clock: c, plans: plans, log: log, isActive: func() bool { return false }}
 }
 
 // DisarmServiceOrAll implements loop.RollbackSwitch.
 func (s *Switch) DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error {
 	now := s.clock.Now()
-	return s.storeUnlessShorter(ctx, disarmedServiceFactKey(service), disarmOrder{DisarmedBy: by, Reason: reason, DisarmedAt: now, ExpiresAt: now.Add(duration)})
+	return s.storeUnlessShorter(ctx, disarmedServiceFactKey(service), disarm.Order{DisarmedBy: by, Reason: reason, DisarmedAt: now, ExpiresAt: now.Add(duration)})
 }
 
-func (s *Switch) storeUnlessShorter(ctx context.Context, key string, order disarmOrder) error {
+func (s *Switch) storeUnlessShorter(ctx context.Context, key string, order disarm.Order) error {
 	s.expiryMu.Lock()
 	defer s.expiryMu.Unlock()
 	orders, err := s.readOrders(ctx)
-	if earlier, ok := orders[key]; err != nil || ok && earlier.outlasts(order) {
+	if earlier, ok := orders[key]; err != nil || ok && earlier.Outlasts(order) {
 		return err
 	}
 	text, err := json.Marshal(order)
@@ -126,11 +103,21 @@ func (s *Switch) DisarmReason(service string) string {
 	if why, ok := s.readReasonFromDisarmFile(); ok {
 		return why
 	}
-	state := *s.storedDisarmReasonsByService.Load()
-	if why, ok := state[watcher.AllServicesWildcard]; ok {
-		return why
+	state := disarm.State{Reasons: *s.storedDisarmReasonsByService.Load(), ListOwners: s.ListOwners}
+	if newName := s.findWatched(service).NewName; newName != "" {
+		return cmp.Or(state.FindReason(service), state.FindReason(newName))
 	}
-	return cmp.Or(state[service], state[s.findNewName(service)])
+	return state.FindReason(service)
+}
+
+// FindOrder returns the key's order if that is the reason, which may also be the disarm file's. Otherwise it returns nil.
+func (s *Switch) FindOrder(key, reason string) *disarm.Order {
+	s.refreshMu.Lock()
+	defer s.refreshMu.Unlock()
+	if order, isStored := s.orders[key]; isStored && order.String() == reason {
+		return &order
+	}
+	return nil
 }
 
 // DisarmReasonsByService implements watcher.ArmableServiceLister.
@@ -143,7 +130,7 @@ func (s *Switch) DisarmReasonsByService() map[string]string {
 }
 
 // PlannedServices implements watcher.ArmableServiceLister.
-func (s *Switch) PlannedServices() []string { return s.services() }
+func (s *Switch) PlannedServices() []string { return s.plans.Services() }
 
 // Run reads the state from NATS every second. After an error, the last state stays.
 func (s *Switch) Run(ctx context.Context) error {
@@ -160,7 +147,7 @@ func (s *Switch) Refresh(ctx context.Context) error {
 	return err
 }
 
-func (s *Switch) readOrders(ctx context.Context) (map[string]disarmOrder, error) {
+func (s *Switch) readOrders(ctx context.Context) (map[string]disarm.Order, error) {
 	s.refreshMu.Lock()
 	defer s.refreshMu.Unlock()
 	facts, err := s.factStore.ListFactsOfKind(ctx, nats.FactKindDisarm)
@@ -168,11 +155,11 @@ func (s *Switch) readOrders(ctx context.Context) (map[string]disarmOrder, error)
 		return nil, err
 	}
 	if !s.isActive() { // another replica may have armed
-		s.orders = map[string]disarmOrder{}
+		s.orders = map[string]disarm.Order{}
 	}
 	for _, fact := range facts {
 		order := decodeDisarmOrder(fact)
-		if known, ok := s.orders[fact.Key]; !ok || !known.outlasts(order) {
+		if known, ok := s.orders[fact.Key]; !ok || !known.Outlasts(order) {
 			s.orders[fact.Key] = order
 		}
 	}
@@ -184,7 +171,8 @@ func (s *Switch) readOrders(ctx context.Context) (map[string]disarmOrder, error)
 	return maps.Clone(s.orders), nil
 }
 
-// readReasonFromDisarmFile reads the file at every call, so that it works at once in an emergency.
+// readReasonFromDisarmFile reads the file at every call, so that it works at once in an emergency. Journals have its
+// words, and phrase.IsDisarmByFile knows them.
 func (s *Switch) readReasonFromDisarmFile() (string, bool) {
 	if s.disarmFilePath == "" {
 		return "", false
@@ -194,10 +182,10 @@ func (s *Switch) readReasonFromDisarmFile() (string, bool) {
 	case os.IsNotExist(err):
 		return "", false
 	case err != nil:
-		return "the file " + s.disarmFilePath + unreadableFileSuffix, true
+		return "the file " + s.disarmFilePath + " exists but can't be read", true
 	}
 	why := strings.TrimSpace(strings.ToValidUTF8(string(text[:min(len(text), 200)]), ""))
-	return strings.TrimSpace(why + " (file " + s.disarmFilePath + disarmFileSuffix), true
+	return strings.TrimSpace(why + " (file " + s.disarmFilePath + ", until bakewatch arm --local)"), true
 }
 
 // RunExpiry runs until ctx ends. No order expires just after the clock has jumped.
@@ -234,7 +222,7 @@ func (s *Switch) DeleteExpired(ctx context.Context, now time.Time) error {
 		return err
 	}
 	for service, order := range orders {
-		if order.isExpiredAt(now) {
+		if order.IsExpiredAt(now) {
 			if err := s.ArmServiceOrAll(ctx, service, ""); err != nil {
 				return err
 			}

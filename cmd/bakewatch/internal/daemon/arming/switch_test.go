@@ -15,8 +15,15 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/watcher"
 )
+
+type ownersByService map[string]string
+
+func (o ownersByService) Services() []string { return slices.Collect(maps.Keys(o)) }
+
+func (o ownersByService) ListOwners(service string) []string { return []string{o[service]} }
 
 // newTestRollbackSwitch also returns the path of the file that disarms.
 func newTestRollbackSwitch(t *testing.T) (s *Switch, file string) {
@@ -31,7 +38,7 @@ func newTestRollbackSwitch(t *testing.T) (s *Switch, file string) {
 		t.Fatal(err)
 	}
 	file = filepath.Join(t.TempDir(), "disarm")
-	s = New(facts, file, clock.New(), nil, slog.New(slog.DiscardHandler))
+	s = New(facts, file, clock.New(), ownersByService{"till": "pay"}, slog.New(slog.DiscardHandler))
 	if err := s.Refresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +47,7 @@ func newTestRollbackSwitch(t *testing.T) (s *Switch, file string) {
 
 func TestFileDisarmsEveryServiceAtOnce(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "disarm")
-	s := New(nil, file, clock.New(), nil, nil)
+	s := New(nil, file, clock.New(), ownersByService{"till": "pay"}, nil)
 	s.storedDisarmReasonsByService.Store(&map[string]string{"checkout": "load test (ana)"})
 	if got := s.DisarmReason("payments"); got != "" {
 		t.Errorf("disarmed without a file: %s", got)
@@ -139,5 +146,24 @@ func TestDisarmOrderExpiresAndIsNeverShortened(t *testing.T) {
 		if got := strings.Join(slices.Sorted(maps.Keys(s.DisarmReasonsByService())), " "); err != nil || got != c.want {
 			t.Errorf("disarmed after %s: %q, %v; want %q", c.after, got, err, c.want)
 		}
+	}
+}
+
+func TestJournalBringsBackOrdersOfEveryVersionButNotTheFile(t *testing.T) {
+	s, file := newTestRollbackSwitch(t)
+	now := time.Now().UTC()
+	order := disarm.Order{DisarmedBy: "ana", Reason: "load test (big)", DisarmedAt: now, ExpiresAt: now.Add(time.Hour)}
+	if err := os.WriteFile(file, []byte("NATS is down"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	unreadable := New(nil, t.TempDir(), clock.New(), nil, nil)
+	got := foldDisarmOrders([]watcher.Entry{
+		{ArmingChange: &watcher.ArmingChange{Service: "*", DisarmedReason: s.DisarmReason("till")}},
+		{ArmingChange: &watcher.ArmingChange{Service: "*", DisarmedReason: unreadable.DisarmReason("till")}},
+		{ArmingChange: &watcher.ArmingChange{Service: "old", DisarmedReason: order.String()}, At: now},
+		{ArmingChange: &watcher.ArmingChange{Service: "team pay", DisarmedReason: "in other words", Stored: &order}},
+	}, "")
+	if len(got) != 2 || got["team pay"] != order || got["old"].String() != order.String() || got["old"].DisarmedBy != "ana" || got["old"].ExpiresAt.IsZero() {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -71,7 +71,27 @@ type Current struct {
 	AtStart *configs.DaemonConfig        // for what only changes with a restart
 	Lanes   atomic.Pointer[Lanes]        // nil unless this replica is active
 	Names   atomic.Pointer[rename.Names] // as the active replica has found them
+
+	index atomic.Pointer[planIndex]
 }
+
+type planIndex struct {
+	of    *Snapshot
+	plans rename.Plans
+}
+
+// IndexPlans returns the plans in force by their names. It indexes each snapshot once.
+func (c *Current) IndexPlans() rename.Plans {
+	now, index := c.Load(), c.index.Load()
+	if index == nil || index.of != now {
+		index = &planIndex{now, rename.IndexPlans(now.PlansInForce)}
+		c.index.Store(index)
+	}
+	return index.plans
+}
+
+// ListOwners returns those of the service's plans.
+func (c *Current) ListOwners(service string) []string { return c.IndexPlans().ListOwners(service) }
 
 // PlansIn returns the plans that cover an environment.
 func (c *Current) PlansIn(environment string) (plans []rules.Plan) {
