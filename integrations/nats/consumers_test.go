@@ -152,6 +152,26 @@ func TestWaitingBehindAFailedEventIsNoAttempt(t *testing.T) {
 	}
 }
 
+func TestHandlersTimeoutIsNotBlamedOnNATS(t *testing.T) {
+	logLines := make(chan string, 100)
+	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), nats.Config{StoreDir: t.TempDir(), Log: slog.New(slog.NewTextHandler(logLineChannelWriter(logLines), nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { closeConn(t, conn) })
+	publishEvent(t, conn, "deployments.x", []byte("first"), nil)
+	runLoopUntilTestEnds(t, func(ctx context.Context) error {
+		return conn.NewEventConsumer(fastRetryConsumerConfig).Run(ctx, func(context.Context, nats.ReceivedMessage) error { return context.DeadlineExceeded })
+	})
+	line := ""
+	for !strings.Contains(line, "deadline exceeded") {
+		line = receiveWithTimeout(t, "the failure of the event", logLines)
+	}
+	if !strings.Contains(line, `WARN msg="can't process event`) {
+		t.Error(line)
+	}
+}
+
 func TestInvalidEventsBecomeDeadLetters(t *testing.T) {
 	conn := startEmbeddedServerAndConnect(t, t.TempDir())
 	huge := bytes.Repeat([]byte("x"), nats.EmbeddedServerMaxPayload-4096)

@@ -3,12 +3,12 @@ package prometheus
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -18,7 +18,7 @@ const maxFailuresBeforeProbe = 5
 // a row, it sends a probe: a trivial query, so that slow queries of one plan can't block the
 // others. While probes fail, all queries are rejected.
 type circuitBreaker struct {
-	log *slog.Logger
+	outage *outage.Tracker
 
 	mu                  sync.Mutex
 	probeBackoff        backoff.BackOff
@@ -29,8 +29,8 @@ type circuitBreaker struct {
 	probeDoneCh         chan struct{} // closed when the running probe ends; nil if there is none
 }
 
-func newCircuitBreaker(log *slog.Logger) *circuitBreaker {
-	return &circuitBreaker{log: log, probeBackoff: backoff.NewExponentialBackOff(
+func newCircuitBreaker(tracker *outage.Tracker) *circuitBreaker {
+	return &circuitBreaker{outage: tracker, probeBackoff: backoff.NewExponentialBackOff(
 		backoff.WithInitialInterval(time.Second),
 		backoff.WithMaxInterval(30*time.Second),
 		backoff.WithMaxElapsedTime(0),
@@ -77,7 +77,7 @@ func (b *circuitBreaker) decideAndReserveProbe() (decision breakerDecision, prob
 		return breakerDecisionWaitForProbe, b.probeDoneCh, nil
 	case time.Now().Before(b.nextProbeAt):
 		return breakerDecisionReject, nil, rules.NewQueryError(rules.QueryServerUnreachable, "%w; queries are paused until %s after %d failures in a row",
-			b.lastProbeError.Err, b.nextProbeAt.UTC().Format(time.RFC3339), b.consecutiveFailures)
+			b.outage.Blame(b.lastProbeError.Err), b.nextProbeAt.UTC().Format(time.RFC3339), b.consecutiveFailures)
 	}
 	b.probeDoneCh = make(chan struct{})
 	return breakerDecisionSendProbe, nil, nil
@@ -121,16 +121,12 @@ func (b *circuitBreaker) recordQueryResult(failed *rules.QueryError) {
 
 func (b *circuitBreaker) open(failed *rules.QueryError) {
 	b.lastProbeError, b.nextProbeAt = failed, time.Now().Add(b.probeBackoff.NextBackOff())
-	if !b.isServerDown {
-		b.log.Warn("Prometheus is unavailable, pausing queries", "failures", b.consecutiveFailures, "err", failed, "retry_at", b.nextProbeAt)
-	}
+	b.outage.Begin(failed)
 	b.isServerDown = true
 }
 
 func (b *circuitBreaker) close() {
-	if b.isServerDown {
-		b.log.Info("Prometheus is available again", "failures", b.consecutiveFailures)
-	}
+	b.outage.End(time.Now())
 	b.consecutiveFailures, b.lastProbeError, b.nextProbeAt, b.isServerDown = 0, nil, time.Time{}, false
 	b.probeBackoff.Reset()
 }

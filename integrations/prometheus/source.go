@@ -14,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/cloudauth"
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -26,6 +27,7 @@ type Source struct {
 	apiClient       api.Client
 	httpClient      *http.Client
 	transport       *responseCheckingTransport
+	outage          *outage.Tracker
 	circuitBreaker  *circuitBreaker
 	querySlots      slots
 	rateLimiter     *rate.Limiter
@@ -53,7 +55,8 @@ func NewSource(name string, cfg Config) (*Source, error) {
 	if err := s.checkConfigAndCreateClients(); err != nil {
 		return nil, fmt.Errorf("prometheus %q: %w", name, err)
 	}
-	s.circuitBreaker = newCircuitBreaker(s.cfg.Log.With("source", name))
+	s.outage = outage.NewTracker(s.cfg.Log.With("source", name), "Prometheus")
+	s.circuitBreaker = newCircuitBreaker(s.outage)
 	concurrency := s.cfg.MaxConcurrentQueries
 	s.querySlots, s.slowQuerySlots, s.wideRangeSlots = newSlots(concurrency), newSlots(concurrency/2), newSlots(concurrency/4)
 	s.culprits, s.learnedLimits.limitsByKey = &culpritList{culpritsByKey: map[culpritKey]culprit{}}, map[limitKey]learnedLimit{}
@@ -203,6 +206,10 @@ func (s *Source) sendRequestAndCountIt(ctx context.Context, request apiCallFunc)
 		failed = rules.NewQueryError(rules.QueryTimedOut, "timeout: no response before the deadline of the evaluation")
 	default:
 		failed = s.redactAndClassifyError(err)
+		// A timeout may be due to one slow query, so only the breaker's probe can blame the server for it.
+		if isServerFault(failed.Reason) && failed.Reason != rules.QueryTimedOut {
+			failed.Err = s.outage.Blame(failed.Err)
+		}
 	}
 	s.metrics.queryDuration.Observe(time.Since(startedAt).Seconds())
 	s.metrics.countQuery(failed)

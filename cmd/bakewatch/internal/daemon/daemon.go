@@ -35,6 +35,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/week/weekcache"
 	"github.com/bakewatch/bakewatch/rules"
@@ -100,6 +101,7 @@ const maxShutdownDelayByRollback = 6 * time.Second
 
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
+	cfg.Log = outage.NewLogger(cfg.Log, nil)
 	panics.LogTo(cfg.Log)
 	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}, hasBeenActive: make(chan struct{}, 1)}
 	if err := d.open(ctx); err != nil {

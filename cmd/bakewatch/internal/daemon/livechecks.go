@@ -89,10 +89,12 @@ func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monito
 		FormatFinding: func(plan rules.Plan, f livecheck.Finding) string { return locate(plan, f).String() },
 		OnFinding: func(plan rules.Plan, f livecheck.Finding) {
 			what := "a live check found a problem"
+			attrs := append(settings.ProblemLogAttrs(locate(plan, f).Problem), "service", plan.Service, "check", f.CheckName)
 			if f.Level == livecheck.LevelUnknown {
 				what = "a live check is incomplete; retrying later"
+				attrs = append(attrs, "err", f.Err)
 			}
-			l.log.Warn(what, append(settings.ProblemLogAttrs(locate(plan, f).Problem), "service", plan.Service, "check", f.CheckName)...)
+			l.log.Warn(what, attrs...)
 		},
 	}
 }

@@ -66,6 +66,7 @@ type FactStore struct {
 	js     jetstream.JetStream
 	stream jetstream.Stream
 	log    *slog.Logger
+	conn   *link.Conn
 	// subjectPrefix keeps the facts of partitions apart.
 	subjectPrefix string
 }
@@ -86,12 +87,12 @@ func OpenFacts(ctx context.Context, c *link.Conn) (*FactStore, error) {
 	if c.Partition != "" {
 		prefix += c.Partition + "."
 	}
-	return &FactStore{js: c.JS, stream: stream, log: c.Log, subjectPrefix: prefix}, nil
+	return &FactStore{js: c.JS, stream: stream, log: c.Log, conn: c, subjectPrefix: prefix}, nil
 }
 
 // sharedFacts returns the facts of no partition.
 func (f *FactStore) sharedFacts() *FactStore {
-	return &FactStore{js: f.js, stream: f.stream, log: f.log, subjectPrefix: wire.FactPrefix}
+	return &FactStore{js: f.js, stream: f.stream, log: f.log, conn: f.conn, subjectPrefix: wire.FactPrefix}
 }
 
 func (f *FactStore) factSubject(kind, key string) (string, error) {
@@ -162,7 +163,7 @@ func (f *FactStore) ListFactsOfKind(ctx context.Context, kind string) ([]Fact, e
 		}
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list facts of kind %s: %w", kind, err)
+		return nil, fmt.Errorf("list facts of kind %s: %w", kind, f.conn.BlameOutage(err))
 	}
 	maps.DeleteFunc(facts, func(_ string, f Fact) bool { return f.IsDeleted })
 	return slices.SortedFunc(maps.Values(facts), func(a, b Fact) int { return cmp.Compare(a.Seq, b.Seq) }), nil
@@ -249,7 +250,7 @@ func (f *FactStore) publish(ctx context.Context, fact Fact, ttl time.Duration, o
 	}
 	ack, err := f.js.PublishMsg(ctx, msg, append(options, jetstream.WithMsgTTL(ttl), jetstream.WithExpectStream(wire.FactStream))...)
 	if err != nil {
-		return 0, err
+		return 0, f.conn.BlameOutage(err)
 	}
 	return ack.Sequence, nil
 }
@@ -265,7 +266,7 @@ func (f *FactStore) readLatestFactOrDeletion(ctx context.Context, kind, key stri
 		return Fact{}, ErrFactNotFound
 	}
 	if err != nil {
-		return Fact{}, err
+		return Fact{}, f.conn.BlameOutage(err)
 	}
 	fact, _ := f.decodeFact(kind, wire.FromStored(msg)) // its subject was made from a key
 	return fact, nil

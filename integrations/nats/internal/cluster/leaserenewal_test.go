@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 )
 
 // busyCluster refuses conditional writes, as a real one does while another write to the subject is in flight.
@@ -49,7 +51,7 @@ func TestReleaseWaitsForARenewalInFlightButSparesAnotherLease(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			js, log := &busyCluster{refusals: c.refusals}, slog.New(slog.DiscardHandler)
-			l := Lease{factStore: &FactStore{js: js, stream: streamWithLease{record: c.stored}, log: log}, log: log, key: leaseFactKey}
+			l := Lease{factStore: &FactStore{js: js, stream: streamWithLease{record: c.stored}, log: log, conn: &link.Conn{}}, log: log, key: leaseFactKey}
 			l.timing.applyDefaults()
 			if l.release(t.Context(), own); js.isWritten != c.isReleased {
 				t.Errorf("%s: released: %t", name, js.isWritten)

@@ -18,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/workers"
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -242,7 +243,7 @@ func (d *Dispatcher) tryDelivery(ctx context.Context, channel Subscriber, entry 
 		return err
 	}
 	defer panics.Into(&err)
-	return channel.DeliverEntry(ctx, entry, history, attempt)
+	return outage.Exempt(channel.DeliverEntry(ctx, entry, history, attempt)) // a channel's timeout says nothing about NATS
 }
 
 func (d *Dispatcher) logAckError(log *slog.Logger, err error) {

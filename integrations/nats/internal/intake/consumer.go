@@ -17,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/workers"
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
@@ -164,7 +165,7 @@ func (c *Consumer) processAndAckEvent(ctx context.Context, msg jetstream.Msg, ha
 	}
 	attempt, delay := c.countFailure(in.Seq)
 	c.log.Warn("can't process event, trying again", slog.String("subject", in.Subject), slog.Uint64("seq", in.Seq),
-		slog.Int("attempt", attempt), slog.Duration("after", delay), slog.Any("error", err))
+		slog.Int("attempt", attempt), slog.Duration("after", delay), slog.Any("error", outage.Exempt(err))) // the handler may have waited for another server
 	c.requeueWithDelay(msg, delay)
 	return delay
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -33,6 +34,7 @@ type Journal struct {
 	maxEntrySize   int // bytes
 	requestTimeout time.Duration
 	confirmTimeout time.Duration // for finding out whether an unacknowledged write arrived
+	blameOutage    func(error) error
 	checkStore     func() error
 	flow           *flow.Monitor
 	store          store.Store
@@ -56,7 +58,7 @@ func Open(ctx context.Context, c *link.Conn) (*Journal, error) {
 	}
 	return &Journal{
 		js: c.JS, stream: stream, log: c.Log, maxEntrySize: int(c.NATS.MaxPayload()), checkStore: c.Server.Check, store: c.Store(), flow: &c.Flow,
-		requestTimeout: c.Timeout * 2 / 5, confirmTimeout: c.Timeout * 3 / 5,
+		requestTimeout: c.Timeout * 2 / 5, confirmTimeout: c.Timeout * 3 / 5, blameOutage: c.BlameOutage,
 		lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{}, firstSeqByUnknownLane: map[string]uint64{},
 	}, nil
 }
@@ -74,7 +76,7 @@ func (j *Journal) AppendIfLaneUnchanged(ctx context.Context, e watcher.Entry) (w
 		seq, err = j.publishEntryExactlyOnce(ctx, token, e, body)
 	}
 	if err != nil {
-		return watcher.Entry{}, fmt.Errorf("append %q entry for %s to the journal: %w", e.Kind, e.Lane, err)
+		return watcher.Entry{}, fmt.Errorf("append %q entry for %s to the journal: %w", e.Kind, e.Lane, j.blameOutage(err))
 	}
 	e.Seq, e.Hash = seq, hashEntryBody(body)
 	j.rememberLastEntry(token, e)
@@ -222,6 +224,7 @@ func (j *Journal) rememberLastEntry(token string, e watcher.Entry) {
 
 // NewKeeper returns a keeper of this journal.
 func (j *Journal) NewKeeper(cfg store.KeeperConfig) *store.Keeper {
+	cfg.Log = outage.NewLogger(cmp.Or(cfg.Log, j.log), j.blameOutage)
 	k := store.NewKeeper(j.store, j, j.copyBudgetLane, cfg)
 	j.keeper.Store(k)
 	return k

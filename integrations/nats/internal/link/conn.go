@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/embedded"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
+	"github.com/bakewatch/bakewatch/internal/outage"
 )
 
 // Conn is a connection to NATS, including the embedded server if there is one.
@@ -30,6 +30,9 @@ type Conn struct {
 	Flow           flow.Monitor
 	lackedSubjects []string // of EventSubjects: those that the stream lacked at the start
 	lastRefusal    atomic.Pointer[timedRefusal]
+	outage         *outage.Tracker
+	quietTimer     *time.Timer // ends an outage
+	isDisconnected atomic.Bool
 	closedCh       chan struct{}
 	shutdownOnce   sync.Once
 }
@@ -40,6 +43,7 @@ func Open(ctx context.Context, cfg Config) (*Conn, error) {
 		return nil, err
 	}
 	c := &Conn{Config: cfg, closedCh: make(chan struct{}), InstanceID: rand.Text()}
+	c.trackOutages()
 	if err := c.startServerIfEmbeddedAndConnect(ctx); err != nil {
 		c.Shutdown()
 		return nil, err
@@ -93,14 +97,8 @@ func (c *Conn) commonClientOptions() []nats.Option {
 		nats.ReconnectBufSize(-1),
 		nats.PingInterval(10 * time.Second),
 		nats.MaxPingsOutstanding(2),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-			if err != nil {
-				c.Log.Warn("NATS connection lost", slog.Any("error", err))
-			}
-		}),
-		nats.ReconnectHandler(func(nc *nats.Conn) {
-			c.Log.Info("NATS connection restored", slog.String("url", nc.ConnectedUrlRedacted()))
-		}),
+		nats.DisconnectErrHandler(c.recordDisconnect),
+		nats.ReconnectHandler(c.recordReconnect),
 		nats.ErrorHandler(c.recordClientError),
 		nats.ClosedHandler(func(*nats.Conn) { close(c.closedCh) }),
 	}
@@ -168,6 +166,7 @@ func (c *Conn) Close(ctx context.Context) error {
 // Shutdown runs only once: later, another process may use the store.
 func (c *Conn) Shutdown() {
 	c.shutdownOnce.Do(func() {
+		c.quietTimer.Stop()
 		if c.NATS != nil {
 			c.NATS.Close()
 		}

@@ -66,7 +66,9 @@ func (c *Checker) checkRules(ctx context.Context, plan rules.Plan) (findings []F
 	}
 	server := "prometheus." + plan.PrometheusName
 	if _, err := c.askOnceForAllPlans(server, func() (string, error) { return "", c.probePrometheus(ctx, plan.PrometheusName) }); err != nil {
-		return []Finding{newFinding(LevelUnknown, "prometheus", server+".url", "the rules that use [%s] were not checked: %s", server, describeQueryError(err))}
+		f := newFinding(LevelUnknown, "prometheus", server+".url", "the rules that use [%s] were not checked: %s", server, describeQueryError(err))
+		f.Err = err
+		return []Finding{f}
 	}
 	for _, environment := range environmentsToCheck(plan) {
 		findings = append(findings, c.checkRulesIn(ctx, plan, environment)...)
@@ -100,6 +102,7 @@ func (c *Checker) checkRulesIn(ctx context.Context, plan rules.Plan, environment
 func newUncheckedFinding(spec rules.RuleSpec, err error) Finding {
 	f := newFinding(LevelUnknown, "prometheus", "kind", "the rule was not fully checked: %s", describeQueryError(err))
 	f.RuleName = spec.Name
+	f.Err = err
 	return f
 }
 

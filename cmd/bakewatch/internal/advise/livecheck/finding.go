@@ -30,6 +30,8 @@ type Finding struct {
 	Hint    string // what to do; may be empty
 	// Gist is what the service's one line says in place of this note. Most notes have none.
 	Gist string
+	// Err is why an answer of Prometheus is missing, or nil.
+	Err error
 }
 
 func newFinding(level Level, checkName, key, format string, args ...any) Finding {

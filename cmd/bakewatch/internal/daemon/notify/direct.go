@@ -20,7 +20,7 @@ func (s *Sender) sendNow(ctx context.Context, to actions.Notifier, channel, key 
 	m.Cluster = s.Settings.AtStart.ClusterName
 	_, err := to.Notify(ctx, key+"-"+channel, m)
 	s.Metrics.CountMessage(channel, err)
-	return err
+	return s.trackOutage(channel, err)
 }
 
 // SendToChats sends a message about a hold to the chats that don't have it yet.
@@ -37,7 +37,7 @@ func (s *Sender) SendToChats(ctx context.Context, key string, m actions.Message,
 		}
 		err := s.sendNow(ctx, notifier, chat, key, m)
 		if err != nil {
-			s.Log.Error("notifying about a hold failed", "channel", chat, "service", m.Service, "err", err)
+			s.Log.Warn("notifying about a hold failed", "channel", chat, "service", m.Service, "err", err)
 		}
 		if err == nil || actions.ClassifyError(err) == actions.ErrorClassPermanent {
 			done = append(done, chat)
@@ -65,7 +65,7 @@ func (s *Sender) SendDigest(ctx context.Context, key string, m actions.Message, 
 			err = s.sendNow(ctx, notifier, chat, key, m)
 		}
 		if err != nil {
-			s.Log.Error("sending a digest failed", "channel", chat, "owner", m.Owner, "err", err)
+			s.Log.Warn("sending a digest failed", "channel", chat, "owner", m.Owner, "err", err)
 		}
 		wasSent, firstErr = wasSent || err == nil, cmp.Or(firstErr, err)
 	}

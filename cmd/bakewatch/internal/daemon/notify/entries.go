@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -20,6 +21,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/email"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -37,6 +39,9 @@ type Sender struct {
 	Metrics    *metrics.Metrics
 	Logs       *logs.Job
 	Log        *slog.Logger
+
+	outagesMu sync.Mutex
+	outages   map[string]*outage.Tracker // by channel
 }
 
 // notifiedEntryKinds are the kinds of entries that may lead to a notification.
@@ -158,7 +163,7 @@ func (s *Sender) sendSummary(ctx context.Context, now *settings.Snapshot, channe
 	key := fmt.Sprintf("%d-%d-%s", notes[0].Seq, notes[len(notes)-1].Seq, channel)
 	_, err := now.Notifiers[channel].Notify(ctx, key, message)
 	s.Metrics.CountMessage(channel, err)
-	return err
+	return s.trackOutage(channel, err)
 }
 
 // entryNotification is an entry's notification for one channel.
@@ -174,6 +179,7 @@ type entryNotification struct {
 func (s *Sender) sendAndRecordDelivery(ctx context.Context, n entryNotification, notify func(context.Context, string, actions.Message) (string, error)) error {
 	receipt, err := notify(ctx, fmt.Sprintf("%d-%s", n.entry.Seq, n.channelName), n.message)
 	s.Metrics.CountMessage(n.channelName, err)
+	err = s.trackOutage(n.channelName, err)
 	if err != nil {
 		return err
 	}
@@ -249,7 +255,7 @@ func (s *Sender) replyAndUpdateThreadMessages(ctx context.Context, n entryNotifi
 	if err != nil || !n.entry.OutdatesEarlierNotifications() {
 		return err
 	}
-	return to.EditMessagesToShowWatchState(ctx, thread)
+	return s.blameChannel(n.channelName, to.EditMessagesToShowWatchState(ctx, thread))
 }
 
 // updateMessagesOfSupersededWatch updates the messages about a watch that this entry ended.
@@ -261,7 +267,7 @@ func (s *Sender) updateMessagesOfSupersededWatch(ctx context.Context, n entryNot
 	if err != nil || len(thread.DeliveredMessages) == 0 {
 		return err
 	}
-	return to.EditMessagesToShowWatchState(ctx, thread)
+	return s.blameChannel(n.channelName, to.EditMessagesToShowWatchState(ctx, thread))
 }
 
 // readMessageThread reads the channel's messages about a watch. It uses the current journal, because the

@@ -69,6 +69,7 @@ func (s *Sender) deliverStatuses(ctx context.Context, name string, channel commi
 		}
 		err := channel.SetStatus(ctx, e.Lane.Service, status)
 		s.Metrics.CountCommitStatus(name, err)
+		err = s.trackOutage(name, err)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("set the status of %s on commit %s: %w", e.Lane, status.Commit, err))
 		}
