@@ -1,6 +1,9 @@
 package schedule
 
-import "time"
+import (
+	"log/slog"
+	"time"
+)
 
 // MissedTicks is a series of ticks at which some rules weren't evaluated in time. They catch up later.
 type MissedTicks struct {
@@ -11,6 +14,9 @@ type MissedTicks struct {
 
 // maxGapBetweenMissedTicks ends a series.
 const maxGapBetweenMissedTicks = 5 * time.Minute
+
+// missedTicksToWarn in a series is more than rules miss while they catch up after an outage, which has its own warning.
+const missedTicksToWarn = 3
 
 // CurrentMissedTicks returns the series that goes on, or zero. It doesn't wait for the loop.
 func (s *Scheduler) CurrentMissedTicks() MissedTicks {
@@ -28,9 +34,13 @@ func (s *Scheduler) recordMissedTick(instant, now time.Time) int {
 	}
 	if m.Count == 0 {
 		m.FirstAt = now
-		s.Loop.Log.Warn("rules missed a tick and will catch up: Prometheus is slow, or Bakewatch lacks CPU")
 	}
 	m.Count, m.LastAt, m.lastInstant = m.Count+1, now, instant
+	level := slog.LevelDebug
+	if m.Count == missedTicksToWarn {
+		level = slog.LevelWarn
+	}
+	s.Loop.Log.Log(s.Loop.Ctx, level, "rules missed ticks and will catch up: Prometheus is slow, or Bakewatch lacks CPU", "count", m.Count)
 	s.missedTicks.Store(&m)
 	return 1
 }
