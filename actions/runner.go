@@ -35,8 +35,8 @@ const defaultRollbackTimeout = 5 * time.Minute
 // live. Then the runner gives up on it, so that people are notified.
 const executorReturnTimeout = ExecutorStopTimeout + liveVersionQueryTimeout + 5*time.Second
 
-// ErrDaemonStops is the cause with which a daemon that exits cancels its rollbacks. An executor may then leave running
-// what the next daemon couldn't repeat.
+// ErrDaemonStops is the cause with which a daemon that exits, or stops being the active one, cancels its rollbacks. An
+// executor may then leave running what the next daemon couldn't repeat.
 var ErrDaemonStops = errors.New("the daemon stops")
 
 // Run carries out a grant whose intent this process has just written.

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -35,6 +36,7 @@ type executor struct {
 	*executorFactory
 	extraArgsForBothCommands []string
 	rollbackSubject          actions.RollbackSubject
+	hasTimedOut              atomic.Bool // the rollback's command was stopped for that
 }
 
 // IsIdempotent returns what the options promise.
@@ -61,7 +63,10 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 	}
 	err = e.newExitError(e.options.RollbackCommand[0], ended)
 	switch {
-	case ended.wasStopped: // first, because many programs exit with 0 on SIGTERM
+	case ended.wasStopped && errors.Is(context.Cause(ctx), context.DeadlineExceeded):
+		e.hasTimedOut.Store(true)
+		return actions.MarkErrorOutcomeUnknown(fmt.Errorf("the plan's timeout was over, so %w", err))
+	case ended.wasStopped: // before the exit code, because many programs exit with 0 on SIGTERM
 		return actions.MarkErrorOutcomeUnknown(err)
 	case ended.exitCode == 0:
 		return nil

@@ -38,6 +38,21 @@ func (e *executor) WaitForEarlierCall(ctx context.Context, key string) error {
 	return err
 }
 
+// FindCall says whether a rollback's command has started on this machine, and still runs. Its lock file stays only if
+// its daemon has ended before it.
+func (b *executorFactory) FindCall(key string) (hasStarted, isRunning bool) {
+	for _, dir := range b.listLockDirs() {
+		path, err := createDirAndGetLockFilePath(dir, key)
+		if err != nil {
+			continue
+		}
+		exists, isHeld := probeLock(path)
+		hasStarted = hasStarted || exists
+		isRunning = isRunning || isHeld
+	}
+	return hasStarted, isRunning
+}
+
 // takeLocks locks one rollback in each folder. The command's processes inherit the locks, and keep them if the
 // daemon is killed, so that the next daemon waits for them until the context ends. If no lock can be
 // made, the rollback runs without one.

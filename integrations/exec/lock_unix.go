@@ -26,6 +26,16 @@ func tryLock(path string) (*os.File, error) {
 	return file, nil
 }
 
+// probeLock neither creates nor removes the file.
+func probeLock(path string) (exists, isHeld bool) {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW, 0) //nolint:gosec // not a path from outside
+	if err != nil {
+		return false, false
+	}
+	defer func() { _ = file.Close() }()
+	return true, errors.Is(syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK)
+}
+
 // isLockFileStillAtPath is false if the previous holder has removed the file.
 func isLockFileStillAtPath(file *os.File) bool {
 	mine, err := file.Stat()

@@ -9,17 +9,38 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/release"
 )
 
-// withoutCancelWhenDaemonStops keeps an upgrade of the daemon from leaving a rollback half done.
+// OutlivesDaemon is true for a command that can't be repeated. It also returns how long that may take to stop after its timeout.
+func (b *executorFactory) OutlivesDaemon() (stopTimeout time.Duration, outlives bool) {
+	return time.Duration(b.options.TerminationGracePeriod), !b.options.Idempotent
+}
+
+// withoutCancelWhenDaemonStops keeps an upgrade of the daemon, or the loss of its lease, from leaving a rollback half done.
+// The deadline still holds.
 func withoutCancelWhenDaemonStops(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(parent))
 	stop := context.AfterFunc(parent, func() {
-		if !errors.Is(context.Cause(parent), actions.ErrDaemonStops) {
+		deadline, hasDeadline := parent.Deadline()
+		switch {
+		case !errors.Is(context.Cause(parent), actions.ErrDaemonStops):
 			cancel(parent.Err())
+		case hasDeadline:
+			timer := time.AfterFunc(time.Until(deadline), func() { cancel(context.DeadlineExceeded) })
+			context.AfterFunc(ctx, func() { timer.Stop() })
 		}
 	})
 	return ctx, func() { stop(); cancel(nil) }
+}
+
+// FindLeftovers implements release.LeftoverFinder. That the target is live doesn't show that the command's later steps have run.
+func (e *executor) FindLeftovers(context.Context) release.Leftovers {
+	if !e.hasTimedOut.Load() || e.IsIdempotent() {
+		return release.Leftovers{}
+	}
+	text := "Bakewatch stopped " + e.options.RollbackCommand[0] + " at the plan's timeout. Check what it has left undone."
+	return release.Leftovers{Text: text, NeedPeople: true}
 }
 
 // outputFlushTimeout is reached if a command's background process keeps its output open.

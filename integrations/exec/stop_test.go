@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/exec"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -52,20 +53,50 @@ func TestACommandMayCleanUpAfterItsTimeout(t *testing.T) {
 }
 
 // Otherwise the processes would still run while the next daemon resumes the rollback.
-func TestADaemonThatLosesTheLeaseLeavesNoProcesses(t *testing.T) {
+func TestADaemonThatLosesTheLeaseStopsAnIdempotentCommand(t *testing.T) {
 	dir := t.TempDir()
-	ctx, stop := context.WithCancel(t.Context())
+	ctx, stop := context.WithCancelCause(t.Context())
 	line := `trap '' TERM; echo $$ > "$0/pid"; while :; do sleep 600; done`
-	executor, failed := newShellExecutor(t, sampleRollbackSubject, line, dir, withLongGracePeriod), make(chan error, 1)
+	asIdempotent := func(o *exec.Options) { withLongGracePeriod(o); o.Idempotent = true }
+	executor, failed := newShellExecutor(t, sampleRollbackSubject, line, dir, asIdempotent), make(chan error, 1)
 	go func() { failed <- executor.Rollback(ctx, "k") }()
 	waitUntil(t, func() bool { return strings.HasSuffix(readFileIfExists(t, dir, "pid"), "\n") })
 	group, began := readProcessGroupFromPIDFile(t, dir), time.Now()
-	stop()
+	stop(actions.ErrDaemonStops)
 	if err := <-failed; actions.ClassifyError(err) != actions.ErrorClassOutcomeUnknown {
 		t.Error(err)
 	}
 	if took := time.Since(began); isProcessGroupAlive(group) || took >= longGracePeriod {
 		t.Errorf("after %s, still running: %v", took, isProcessGroupAlive(group))
+	}
+}
+
+func TestOnlyItsTimeoutEndsACommandThatIsNotIdempotent(t *testing.T) {
+	for timeout, wantsEnd := range map[time.Duration]bool{time.Minute: true, 2 * time.Second: false} {
+		dir := t.TempDir()
+		active, loseLease := context.WithCancelCause(t.Context())
+		ctx, cancel := context.WithTimeout(active, timeout)
+		defer cancel()
+		line := `echo $$ > "$0/pid"; while [ ! -e "$0/go" ]; do sleep 0.01; done; sleep 0.2`
+		executor, ended := newShellExecutor(t, sampleRollbackSubject, line, dir, nil), make(chan error, 1)
+		go func() { ended <- executor.Rollback(ctx, "k") }()
+		waitUntil(t, func() bool { return strings.HasSuffix(readFileIfExists(t, dir, "pid"), "\n") })
+		finder := executor.(interface{ FindCall(string) (bool, bool) })
+		if hasStarted, isRunning := finder.FindCall("k"); !hasStarted || !isRunning {
+			t.Errorf("while it runs: %t, %t", hasStarted, isRunning)
+		}
+		loseLease(actions.ErrDaemonStops)
+		if wantsEnd {
+			os.WriteFile(dir+"/go", nil, 0o600)
+		}
+		err := <-ended
+		left := executor.(release.LeftoverFinder).FindLeftovers(t.Context())
+		if wantsEnd != (err == nil) || wantsEnd == left.NeedPeople || !wantsEnd && !strings.Contains(err.Error(), "the plan's timeout") {
+			t.Errorf("with a timeout of %s: %v, %+v", timeout, err, left)
+		}
+		if hasStarted, isRunning := finder.FindCall("k"); hasStarted || isRunning {
+			t.Errorf("after its end: %t, %t", hasStarted, isRunning)
+		}
 	}
 }
 

@@ -138,7 +138,7 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 		h := o.getOrCreateLaneState(id)
 		o.restoreLaneFromEntries(h, entries)
 		if grant, owed := h.UnfinishedRollbackGrant(); owed {
-			o.grants[grant.IdempotencyKey()] = &grantExecution{runOrResume: o.RollbackRunner.Resume}
+			o.grants[grant.IdempotencyKey()] = &grantExecution{isResumed: true}
 		}
 		return nil
 	})

@@ -11,9 +11,12 @@ import (
 
 // grantExecution is a grant that this process may execute: with Run or with Resume.
 type grantExecution struct {
-	runOrResume func(context.Context, actions.Grant) actions.RollbackResult
-	started     bool
+	isResumed bool
+	started   bool
 }
+
+// runFunc carries out a grant.
+type runFunc func(context.Context, actions.Grant) actions.RollbackResult
 
 // rollbackEnd is the result of a rollback.
 type rollbackEnd struct {
@@ -22,6 +25,7 @@ type rollbackEnd struct {
 	// wasCancelledByShutdown means that this process cancelled it or lost the lease. The next replica
 	// resumes the rollback.
 	wasCancelledByShutdown bool
+	recordedCh             chan struct{} // closed once the journal has the result; it may be nil
 }
 
 // startPendingRollback executes the lane's grant, if it has one, once.
@@ -33,7 +37,7 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	c, known := o.grants[grant.IdempotencyKey()]
 	// This process wrote the intent, but the acknowledgement was lost.
 	if !known && h.OpenWatch.RollbackIntentLeaseHolder == (watcher.LeaseHolder{ReplicaName: o.ReplicaName, LeaseEpoch: o.LeaseEpoch}) {
-		c, known = &grantExecution{runOrResume: o.RollbackRunner.Run}, true
+		c, known = &grantExecution{}, true
 		o.grants[grant.IdempotencyKey()] = c
 	}
 	switch {
@@ -42,24 +46,44 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	case c.started:
 		return nil
 	}
-	switch waits, result := o.releases.AwaitStep(h.OpenWatch); {
-	case waits:
+	waits, resultOfStep := o.releases.AwaitStep(h.OpenWatch)
+	if waits {
 		return nil
-	case result != nil:
-		c.runOrResume = func(context.Context, actions.Grant) actions.RollbackResult { return *result }
 	}
 	c.started = true
 	o.runningRollbackCount++
 	awaitRoom := o.controls.MakeRoom(h.State)
 	go func(lane watcher.Lane, grant actions.Grant) { // copies, because the loop goes on changing the lane
 		awaitRoom()
-		end := o.superviseRollback(lane, grant, c)
-		select {
-		case o.endedRollbacksCh <- end:
-		case <-o.loopDoneCh:
-		}
+		o.executeGrant(lane, grant, c.isResumed, resultOfStep)
 	}(*h.Lane, grant)
 	return nil
+}
+
+// executeGrant runs outside the loop. If the release's step has a result, nothing is left to run.
+func (o *Owner) executeGrant(lane watcher.Lane, grant actions.Grant, isResumed bool, resultOfStep *actions.RollbackResult) {
+	run := runFunc(o.RollbackRunner.Run)
+	switch script := o.findScript(lane.OpenWatch.RollbackIntent); {
+	case resultOfStep != nil:
+		run = func(context.Context, actions.Grant) actions.RollbackResult { return *resultOfStep }
+	case script != nil && isResumed:
+		run = func(ctx context.Context, g actions.Grant) actions.RollbackResult {
+			return o.resumeScript(ctx, lane, g, script)
+		}
+	case script != nil:
+		o.runScript(lane, grant)
+		return
+	case isResumed:
+		run = o.RollbackRunner.Resume
+	}
+	o.handOver(o.superviseRollback(lane, grant, run))
+}
+
+func (o *Owner) handOver(end rollbackEnd) {
+	select {
+	case o.endedRollbacksCh <- end:
+	case <-o.loopDoneCh:
+	}
 }
 
 // maxSilenceOfOtherReplica leaves time to page within a minute. A replica that has lost its lease starts nothing.
@@ -79,7 +103,7 @@ func (o *Owner) takeOverRollbackIfOverdue(ctx context.Context, h *laneState, gra
 	if err := o.reloadLane(ctx, h); err != nil {
 		return err
 	}
-	o.grants[grant.IdempotencyKey()] = &grantExecution{runOrResume: o.RollbackRunner.Resume}
+	o.grants[grant.IdempotencyKey()] = &grantExecution{isResumed: true}
 	return nil // the next tick resumes it, if it hasn't ended
 }
 
@@ -97,6 +121,9 @@ func (o *Owner) recordRollbackEnd(ctx context.Context, end rollbackEnd) {
 		return
 	}
 	delete(o.grants, end.result.IdempotencyKey)
+	if end.recordedCh != nil {
+		close(end.recordedCh)
+	}
 }
 
 func (o *Owner) retryUnwrittenRollbackEnds(ctx context.Context) {

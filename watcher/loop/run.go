@@ -3,6 +3,7 @@ package loop
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -39,7 +40,7 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 		case <-ctx.Done():
 			cause := actions.ErrDaemonStops
 			if errors.Is(context.Cause(ctx), ErrAnotherReplicaMayBeActive) {
-				grace, cause = 0, ErrAnotherReplicaMayBeActive
+				grace, cause = 0, fmt.Errorf("%w, because %w", actions.ErrDaemonStops, ErrAnotherReplicaMayBeActive)
 			}
 			awaitControls := o.controls.StopAll()
 			o.closeInputAndWaitForRollbacks(func() { stop(cause) }, grace)

@@ -20,54 +20,67 @@ const confirmationTimeout = 5 * time.Second
 
 // superviseRollback runs or resumes the watch's rollback. Like everything in this file, it runs outside the loop and
 // trusts only the server: after a freeze, the loop's memory is old.
-func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *grantExecution) rollbackEnd {
-	ctx, key := o.tasks.Ctx, grant.IdempotencyKey()
-	id, w := lane.ID, lane.OpenWatch
+func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, run runFunc) rollbackEnd {
+	ctx := o.tasks.Ctx
 	var wasCalled atomic.Bool
-	result := c.runOrResume(ctx, grant.WithSupervision(actions.Supervision{
-		IntendedAt:    time.Now().Add(w.RollbackIntendedAt.Sub(o.Now())), // the runner reads the machine's clock
+	result := run(ctx, o.supervise(lane, grant, func() { wasCalled.Store(true) }))
+	leaseErr := o.confirmLease(context.WithoutCancel(ctx))
+	if leaseErr != nil && wasCalled.Load() {
+		go o.noteRollbackIfLate(context.WithoutCancel(ctx), lane.ID, lane.OpenWatch) // it outlives the loop, which ends with the lease
+	}
+	// Without the lease, only a success that the next replica can't see for itself is worth an entry.
+	isDone, isLeaseLost := result.Status == actions.ResultDone, errors.Is(leaseErr, ErrAnotherReplicaMayBeActive)
+	return rollbackEnd{lane: lane.ID, result: result, wasCancelledByShutdown: ctx.Err() != nil && !isDone || isLeaseLost && (!isDone || result.LiveVersion != "")}
+}
+
+// supervise returns the grant, connected with the journal.
+func (o *Owner) supervise(lane watcher.Lane, grant actions.Grant, onCall func()) actions.Grant {
+	id, key := lane.ID, grant.IdempotencyKey()
+	return grant.WithSupervision(actions.Supervision{
+		IntendedAt:    time.Now().Add(lane.OpenWatch.RollbackIntendedAt.Sub(o.Now())), // the runner reads the machine's clock
 		ConfirmCall:   func(ctx context.Context) error { return o.confirmRollbackCall(ctx, id, key) },
 		AnnouncedName: lane.AnnouncedNameOfLiveVersion,
-		OnCall:        func() { wasCalled.Store(true) },
+		OnCall:        onCall,
 		RecordJob: func(ctx context.Context, job actions.Job) error {
 			return o.tasks.Call(ctx, func(ctx context.Context) error {
 				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackJob: &watcher.RollbackJobReport{IdempotencyKey: key, Job: job}})
 			})
 		},
 		OnDelay: func(ctx context.Context, delay actions.RollbackDelay) {
-			_ = o.tasks.Call(ctx, func(ctx context.Context) error {
-				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: delay})
-			})
+			o.reportDelay(ctx, id, key, delay, "")
 		},
 		OnStuck: func(ctx context.Context, why string) {
-			if o.hasLostLease(ctx) { // the next replica resumes the rollback
+			if errors.Is(o.confirmLease(ctx), ErrAnotherReplicaMayBeActive) { // the next replica resumes the rollback
 				return
 			}
-			_ = o.tasks.Call(ctx, func(ctx context.Context) error {
-				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: actions.DelayStuck, RollbackStall: why})
-			})
+			o.reportDelay(ctx, id, key, actions.DelayStuck, why)
 		},
-	}))
-	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmationTimeout)
-	defer cancel()
-	leaseErr := o.ConfirmLease(asking)
-	if leaseErr != nil && wasCalled.Load() {
-		go o.noteRollbackIfLate(context.WithoutCancel(ctx), id, w) // it outlives the loop, which ends with the lease
-	}
-	// Without the lease, only a success that the next replica can't see for itself is worth an entry.
-	isDone, isLeaseLost := result.Status == actions.ResultDone, errors.Is(leaseErr, ErrAnotherReplicaMayBeActive)
-	return rollbackEnd{id, result, ctx.Err() != nil && !isDone || isLeaseLost && (!isDone || result.LiveVersion != "")}
+	})
 }
 
-func (o *Owner) hasLostLease(ctx context.Context) bool {
+// reportDelay drops news of a rollback that has ended, because the lane would take it for the next one's.
+// News that is lost comes again.
+func (o *Owner) reportDelay(ctx context.Context, id rules.LaneID, key string, delay actions.RollbackDelay, why string) {
+	_ = o.tasks.Call(ctx, func(ctx context.Context) error {
+		if !o.getOrCreateLaneState(id).IsRollbackUnfinished(key) {
+			return nil
+		}
+		return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: delay, RollbackStall: why})
+	})
+}
+
+func (o *Owner) confirmLease(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()
-	return errors.Is(o.ConfirmLease(ctx), ErrAnotherReplicaMayBeActive)
+	return o.ConfirmLease(ctx)
 }
 
 // confirmRollbackCall returns nil if this replica holds the lease and the server knows no newer deployment. It reads
 // the events before the journal, so that it can't miss one that moves from there to here.
 func (o *Owner) confirmRollbackCall(ctx context.Context, id rules.LaneID, key string) error {
+	if cause := context.Cause(o.tasks.Ctx); cause != nil { // a script that has asked to be tried again isn't
+		return actions.MarkErrorPermanent(cause)
+	}
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()
 	events, err := o.ReadUnhandledEvents(ctx, id)
@@ -89,8 +102,8 @@ func (o *Owner) confirmRollbackCall(ctx context.Context, id rules.LaneID, key st
 	return o.ConfirmLease(ctx)
 }
 
-// noteRollbackIfLate tells people about a call whose result no replica will record. It is the one entry that a replica
-// writes on purpose without the lease, and it changes nothing in the lane.
+// noteRollbackIfLate tells people about a call whose result no replica will record. A replica writes it on purpose
+// without the lease, and it changes nothing in the lane.
 func (o *Owner) noteRollbackIfLate(ctx context.Context, id rules.LaneID, w *watcher.Watch) {
 	err := backoff.Retry(func() error {
 		ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)

@@ -79,7 +79,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	defer d.metrics.SetOpenWatches(0) // the next active replica counts them
 
 	// Watches stop last, so that running rollbacks can finish. But once the lease is lost, another
-	// replica may be active, and everything stops at once.
+	// replica may be active, and everything stops at once, but for a script that can't be repeated.
 	owning, letGo := context.WithCancelCause(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() {
 		if errors.Is(context.Cause(ctx), nats.ErrLeaseLost) {
