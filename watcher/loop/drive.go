@@ -208,7 +208,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	if w := h.OpenWatch; w != nil && written.Kind == watcher.EntryRollbackDecided {
 		o.MetricsRecorder.ObserveTimeToDecision(written.At.Sub(w.Deployment.OccurredAt))
 	}
-	o.Logger.Info("journal", entryLogFields(written)...)
+	o.logEntry(before, h.Lane, written)
 	return nil
 }
 
@@ -217,20 +217,6 @@ func hasOtherImage(before, after *watcher.Watch) bool {
 		return false
 	}
 	return before.Deployment.Artifact != after.Deployment.Artifact || before.Deployment.Image != after.Deployment.Image
-}
-
-func entryLogFields(e watcher.Entry) []any {
-	watch := e.WatchSeq
-	if e.Kind == watcher.EntryWatchOpened {
-		watch = e.Seq
-	}
-	line := []any{"kind", string(e.Kind), "service", e.Lane.Service, "environment", e.Lane.Environment, "watch", watch, "seq", e.Seq}
-	for name, word := range map[string]string{"topic": string(e.NoteTopic), "outcome": string(e.Outcome)} {
-		if word != "" {
-			line = append(line, name, word)
-		}
-	}
-	return line
 }
 
 func (o *Owner) reloadLane(ctx context.Context, h *laneState) error {

@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -74,9 +76,10 @@ func (o *Owner) recordFailedAppend(h *laneState, e watcher.Entry, err error) {
 		h.UnwrittenVotes = append(h.UnwrittenVotes, *e.Vote)
 	}
 	isNewlyBlocked := h.blockedEntry == nil && mayRollbackWaitFor(e)
-	if isNewlyBlocked || time.Since(h.appendErrorLoggedAt) >= appendErrorLogInterval {
+	isDue := isNewlyBlocked || time.Since(h.appendErrorLoggedAt) >= appendErrorLogInterval
+	if isDue && !errors.Is(err, context.Canceled) { // the loop's end has its own line
 		h.appendErrorLoggedAt = time.Now()
-		o.Logger.Error("append to the journal failed", "lane", h.ID.String(), "kind", string(e.Kind), "err", err)
+		o.Logger.Warn("append to the journal failed", "lane", h.ID.String(), "kind", string(e.Kind), "err", err)
 	}
 	if mayRollbackWaitFor(e) {
 		h.blockedEntry = &blockedEntry{e.Kind, messages.BuildUnwrittenEntryMessage(*h.Lane, e, err)}

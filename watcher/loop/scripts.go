@@ -116,8 +116,11 @@ func (o *Owner) reportWithoutLease(ctx context.Context, before watcher.Lane, res
 		}
 		e.ReplicaName, e.Partition = o.ReplicaName, o.Partition
 		e.LeaseEpoch = entries[len(entries)-1].LeaseEpoch // a lane's epochs never go down
-		_, err = o.Journal.AppendIfLaneUnchanged(ctx, e)
+		written, err := o.Journal.AppendIfLaneUnchanged(ctx, e)
 		isReported = !errors.Is(err, watcher.ErrJournalConflict) // only its acknowledgement may be lost
+		if err == nil {
+			o.logEntry(&lane, &lane, written)
+		}
 		return err
 	}, retries)
 	if err != nil {
