@@ -29,13 +29,14 @@ type microConfig struct {
 
 // microService is a running service.
 type microService struct {
+	nc            *nats.Conn
 	subscriptions []*nats.Subscription
 	statsMu       sync.Mutex
 }
 
 // startMicroService subscribes to the endpoints and to discovery. Call Stop even if it fails.
 func startMicroService(nc *nats.Conn, cfg microConfig) (*microService, error) {
-	s := &microService{}
+	s := &microService{nc: nc}
 	var errs []error
 	subscribe := func(subject, queue string, handle nats.MsgHandler) {
 		subscription, err := nc.QueueSubscribe(subject, queue, cfg.Guard(handle))
@@ -90,9 +91,13 @@ func (s *microService) countRequests(e microEndpoint, counts *micro.EndpointStat
 
 // Stop ends the subscriptions. It doesn't wait for running requests.
 func (s *microService) Stop() error {
+	end := (*nats.Subscription).Drain
+	if !s.nc.IsConnected() { // a reconnection renews a draining one, and the server would then send requests that nobody answers
+		end = (*nats.Subscription).Unsubscribe
+	}
 	var errs []error
 	for _, subscription := range s.subscriptions {
-		if err := subscription.Drain(); !errors.Is(err, nats.ErrConnectionClosed) && !errors.Is(err, nats.ErrBadSubscription) {
+		if err := end(subscription); !errors.Is(err, nats.ErrConnectionClosed) && !errors.Is(err, nats.ErrBadSubscription) {
 			errs = append(errs, err)
 		}
 	}
