@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -59,9 +60,16 @@ func findLocalDataKey(key string, value any) (found string) {
 func (b workloadBlock) maySet(path []string) bool {
 	return slices.ContainsFunc(b.KeysToSet, func(name string) bool {
 		allowed := strings.Split(name, ".")
-		return len(allowed) <= len(path) && slices.EqualFunc(allowed, path[:len(allowed)], func(want, word string) bool { return want == "*" || want == word })
+		return len(allowed) <= len(path) && matchesKeyToSet(allowed, path[:len(allowed)])
 	})
 }
+
+func matchesKeyToSet(allowed, path []string) bool {
+	return slices.EqualFunc(allowed, path, func(want, word string) bool { return want == "*" || want == word })
+}
+
+// wildcardRuleKey is "rule.*" copied from may_set to the start of a line.
+var wildcardRuleKey = regexp.MustCompile(`(?m)^[ \t\["']*rule\.["']?\*`)
 
 // parseAnnotation returns the file that a derived plan begins with. It is empty without an annotation.
 func parseAnnotation(path, text string) (file *strict.TOMLFile, ok bool) {
@@ -70,8 +78,43 @@ func parseAnnotation(path, text string) (file *strict.TOMLFile, ok bool) {
 			File: path, Line: 1, Column: 1, Message: fmt.Sprintf("it is longer than %d KiB", planorigin.MaxAnnotationBytes>>10), Hint: "set only the keys that differ from the template",
 		}}}, false
 	}
+	if at := wildcardRuleKey.FindStringIndex(text); at != nil {
+		return &strict.TOMLFile{Problems: Problems{{
+			File: path, Line: 1 + strings.Count(text[:at[0]], "\n"), Column: 1, Message: "* only works in may_set", Hint: `name the rule, as in rule.latency.max = "2s"`,
+		}}}, false
+	}
 	return strict.ParseTOMLFileContent(path, []byte(text))
 }
+
+// withRulesAsList reads rule.NAME.KEY, as may_set spells it, and a single [rule] as [[rule]]. Other values stay as they are.
+func (l *workloadLoader) withRulesAsList(annotation, template strict.Table) strict.Table {
+	values, _ := annotation.Values()["rule"].(map[string]any)
+	if len(values) == 0 {
+		return annotation
+	}
+	all := annotation.Subtable("rule")
+	if nameOfRuleTable(all) != "" {
+		return annotation.WithTableArray("rule", []strict.Table{all})
+	}
+	var list []strict.Table
+	for _, name := range all.Keys() {
+		if _, isTable := values[name].(map[string]any); !isTable {
+			annotation.AddError("rule", fmt.Sprintf("rule.%s must be a rule's name with one of its keys", strict.ShortenText(name)), ruleSpellingHint)
+			return annotation.WithoutKeys("rule")
+		}
+		rule := all.Subtable(name)
+		named := rule.WithDefaultAtKey("name", name, "")
+		_, isKind := findKind(l.componentCatalog.RuleKinds, name)
+		isInherited := slices.ContainsFunc(template.TableArray("rule"), func(t strict.Table) bool { return nameOfRuleTable(t) == name })
+		if isKind && !isInherited {
+			named = named.WithDefaultAtKey("kind", name, "")
+		}
+		list = append(list, rule.Extending(named))
+	}
+	return annotation.WithTableArray("rule", list)
+}
+
+const ruleSpellingHint = `write it like rule.latency.max = "2s", or as [[rule]] with kind = "latency" and max = "2s"`
 
 // checkAnnotationKeys comes before anything is decoded. It returns what the annotation sets, as one line.
 func (l *workloadLoader) checkAnnotationKeys(annotation, template strict.Table) string {
@@ -84,7 +127,7 @@ func (l *workloadLoader) checkAnnotationKeys(annotation, template strict.Table) 
 		case slices.Contains(keysFixedForWorkloads, v.path[0]):
 			v.table.AddError(v.key, v.path[0]+" can't be set by a workload", "remove it, or write a plan file")
 		case !l.block.maySet(v.path):
-			v.table.AddError(v.key, strict.ShortenText(v.String())+" is not among the keys that a workload may set", l.block.describeKeysToSet())
+			v.table.AddError(v.key, strict.ShortenText(v.String())+" is not among the keys that a workload may set", l.block.explainRefusal(v))
 		default:
 			changes = append(changes, v.String()+" = "+formatOptionValue(v.value))
 		}
@@ -112,6 +155,24 @@ func onlyNamesRule(v planValue, template strict.Table) bool {
 		}
 	}
 	return v.value == kind
+}
+
+// explainRefusal says what to write if may_set seems to allow the key, and else lists what it allows.
+func (b workloadBlock) explainRefusal(v planValue) string {
+	key := v.String()
+	part := slices.IndexFunc(b.KeysToSet, func(name string) bool {
+		words := strings.Split(name, ".")
+		return len(words) > len(v.path) && matchesKeyToSet(words[:len(v.path)], v.path)
+	})
+	switch {
+	case b.maySet(strings.Split(key, ".")):
+		return "write it without quotes: " + strict.ShortenText(key+" = "+formatOptionValue(v.value))
+	case part < 0, slices.Contains(tablesMergedByKey, key):
+		return b.describeKeysToSet()
+	case key == "rule":
+		return ruleSpellingHint
+	}
+	return fmt.Sprintf("it can only be set as a whole, so may_set in [workloads.%s] needs %q instead of %q", b.name, strict.ShortenText(key), b.KeysToSet[part])
 }
 
 func (b workloadBlock) describeKeysToSet() string {

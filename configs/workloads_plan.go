@@ -94,12 +94,14 @@ func (l *workloadLoader) load(path, annotation string) Problems {
 	if !ok {
 		return file.Problems
 	}
-	l.rootTable = file.RootTable()
-	l.changes = l.checkAnnotationKeys(l.rootTable, l.daemonConfig.templates[l.daemonConfig.templateOfWorkload(l.block, l.Workload)])
+	template := l.daemonConfig.templates[l.daemonConfig.templateOfWorkload(l.block, l.Workload)]
+	l.rootTable = l.withRulesAsList(file.RootTable(), template)
+	l.changes = l.checkAnnotationKeys(l.rootTable, template)
 	if file.Problems.HasErrors() {
 		return file.Problems.WithoutWarnings()
 	}
 	l.addLayer("the annotation "+planorigin.Annotation, l.rootTable)
+	l.rootTable = renameWeatherKey(l.rootTable)
 	l.extendTemplate()
 	l.dropUnwantedGuess()
 	l.selectSeries()
