@@ -17,6 +17,9 @@ import (
 
 const maxNodes, maxKeyLength, maxMerges = 100_000, 1024, 100
 
+// inlineBytesPerNode counts YAML in a string by its length, because each alias has it parsed again. That allows 25 MB in all.
+const inlineBytesPerNode = 256
+
 // reader adds the values of any format to a file.
 type reader struct {
 	file  *File
@@ -116,6 +119,9 @@ func (y yamlReader) walk(n *yaml.Node, at Value) *Value {
 		y.walkMapping(n, at)
 	case n.Kind == yaml.SequenceNode:
 		for i, item := range n.Content {
+			if y.err != nil {
+				break // each alias of a wide map would be searched for its name
+			}
 			index, name := strconv.Itoa(i), field(item, "name")
 			if slices.Contains(namedItems, at.Key) {
 				at.Name = name
@@ -123,6 +129,7 @@ func (y yamlReader) walk(n *yaml.Node, at Value) *Value {
 			y.walk(item, child(at, index, cmp.Or(name, index)))
 		}
 	case n.Style == yaml.LiteralStyle && inlineYAML.MatchString(at.Key):
+		y.nodes += len(n.Value) / inlineBytesPerNode
 		end := y.offset(n.Line+2+strings.Count(strings.TrimRight(n.Value, "\n"), "\n"), 1)
 		if at.Slot = ""; n.Value != "" && y.readYAML(y.offset(n.Line+1, 1), end, at) != nil {
 			return y.add(at, n.Value, y.offset(n.Line, n.Column)) // a template
