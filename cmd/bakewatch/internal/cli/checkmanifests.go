@@ -66,15 +66,23 @@ func (p *Program) addManifests(ctx context.Context, found *configCheckResult, fi
 	if d == nil {
 		return nil
 	}
-	checker := manifests.NewChecker(ctx, d, catalog, listKubernetesPlans)
-	checker.Namespace = c.namespace
-	count, unprotected := 0, 0
+	var batch manifests.Batch
 	for _, file := range files {
 		text, err := p.readManifest(file)
 		if err != nil {
 			return newUsageError("%w", err)
 		}
-		result := checker.Check(ctx, file, text)
+		refusal := batch.Add(file, text)
+		if refusal != nil {
+			found.problems = append(found.problems, refusal...)
+			return nil
+		}
+	}
+	checker := manifests.NewChecker(ctx, d, catalog, listKubernetesPlans)
+	checker.Namespace = c.namespace
+	count, unprotected := 0, 0
+	for _, file := range batch.Files {
+		result := checker.Check(ctx, file)
 		count, unprotected = count+result.WorkloadCount, unprotected+len(result.Unprotected)
 		found.problems, found.unprotected = append(found.problems, result.Problems...), append(found.unprotected, result.Unprotected...)
 		found.validPlans = append(found.validPlans, result.Plans...)

@@ -1,5 +1,5 @@
 // Package manifests says which plans the workloads in Kubernetes manifests would get, and what is wrong with their
-// annotations. It asks no cluster and no Prometheus. Start at Checker.Check.
+// annotations. It asks no cluster and no Prometheus. Start at Batch.Add and Checker.Check.
 package manifests
 
 import (
@@ -44,13 +44,9 @@ type Result struct {
 }
 
 // Check calls each mistake an error, because it can still be fixed before it is applied.
-func (c *Checker) Check(ctx context.Context, file string, text []byte) (result Result) {
-	all, err := readWorkloads(text)
-	if err != nil {
-		result.Problems = configs.Problems{{File: file, Message: "not valid YAML: " + strings.TrimPrefix(err.Error(), "yaml: "), Hint: "render a chart first, with helm template"}}
-	}
-	result.WorkloadCount = len(all)
-	for _, m := range all {
+func (c *Checker) Check(ctx context.Context, f File) (result Result) {
+	err := f.readWorkloads(func(m manifest) {
+		result.WorkloadCount++
 		m.object.SetNamespace(cmp.Or(m.object.GetNamespace(), c.Namespace))
 		problems := m.checkAnnotationsAreText()
 		if m.object.GetNamespace() == "" {
@@ -60,13 +56,19 @@ func (c *Checker) Check(ctx context.Context, file string, text []byte) (result R
 			problems = c.addPlan(ctx, m, &result)
 		}
 		for _, p := range problems {
-			p.File, p.SectionName, p.IsWarning = file, m.kind.Name+" "+m.object.GetName(), false
-			p.Line, p.Column = cmp.Or(p.Line, m.node.Line), cmp.Or(p.Column, 1)
+			p.File, p.SectionName, p.IsWarning = f.name, fmt.Sprintf("%s %.253s", m.kind.Name, m.object.GetName()), false
+			p.Line, p.Column = findOriginalPosition(f.cuts, cmp.Or(p.Line, m.node.Line), cmp.Or(p.Column, 1))
 			result.Problems = append(result.Problems, p)
 		}
+	})
+	if err != nil {
+		return Result{Problems: configs.Problems{{File: f.name, Message: "not valid YAML: " + f.describeError(err), Hint: "render a chart first, with helm template"}}}
 	}
 	return result
 }
+
+// maxProblemsPerWorkload is more than anyone reads.
+const maxProblemsPerWorkload = 100
 
 // checkAnnotationsAreText finds false without its quotes, which the API server refuses.
 func (m manifest) checkAnnotationsAreText() (problems configs.Problems) {
@@ -75,6 +77,9 @@ func (m manifest) checkAnnotationsAreText() (problems configs.Problems) {
 			name, value := annotations.Content[i].Value, findNode(annotations.Content[i+1])
 			if value.ShortTag() != "!!str" && value.ShortTag() != "!!null" && name != "<<" {
 				problems = append(problems, configs.Problem{Line: value.Line, Column: value.Column, Message: fmt.Sprintf("the annotation %.128s must be text", name), Hint: "quote it, or begin it with |"})
+			}
+			if len(problems) == maxProblemsPerWorkload {
+				return problems
 			}
 		}
 	}

@@ -1,12 +1,12 @@
 package manifests
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -16,11 +16,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
-	"github.com/bakewatch/bakewatch/internal/userfile"
 )
-
-// MaxBytes is the limit of one file. Large charts render a few megabytes.
-const MaxBytes = 32 << 20
 
 var workloadKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout}
 
@@ -31,48 +27,66 @@ type manifest struct {
 	node   *yaml.Node
 }
 
-// readWorkloads skips other objects, and looks into lists such as those of kubectl get.
-func readWorkloads(text []byte) (all []manifest, err error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(userfile.Decode(text)))
+func isWorkloadKind(name string) bool {
+	return slices.ContainsFunc(workloadKinds, func(kind workload.Kind) bool { return kind.Name == name })
+}
+
+// readWorkloads hands over one workload at a time. It skips other objects, and looks into lists such as those of kubectl get.
+func (f File) readWorkloads(use func(manifest)) error {
+	decoder := yaml.NewDecoder(applyCuts(f.text, f.cuts))
 	for {
 		var document yaml.Node
 		err := decoder.Decode(&document)
 		if errors.Is(err, io.EOF) {
-			return all, nil
+			return nil
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		objects := document.Content
 		if len(objects) == 1 && strings.HasSuffix(findNode(objects[0], "kind").Value, "List") {
 			objects = findNode(objects[0], "items").Content
 		}
 		for _, node := range objects {
-			all, err = appendIfWorkload(all, node)
-			if err != nil {
-				return nil, fmt.Errorf("line %d: %w", node.Line, err)
+			if err := useIfWorkload(node, use); err != nil {
+				return err
 			}
 		}
 	}
 }
 
-func appendIfWorkload(all []manifest, node *yaml.Node) ([]manifest, error) {
+func useIfWorkload(node *yaml.Node, use func(manifest)) error {
 	for _, kind := range workloadKinds {
 		if findNode(node, "kind").Value != kind.Name || !strings.HasPrefix(findNode(node, "apiVersion").Value, kind.Resource.Group+"/") {
 			continue
 		}
-		var values map[string]any
-		if err := node.Decode(&values); err != nil {
-			return nil, err
-		}
-		text, err := json.Marshal(values) // so that numbers get the types that the API server's have
+		values, err := valueDecoder{}.decode(node)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		object := &unstructured.Unstructured{}
-		return append(all, manifest{kind, object, node}), object.UnmarshalJSON(text)
+		text, err := json.Marshal(values) // so that numbers get the types that the API server's have
+		if err == nil {
+			err = object.UnmarshalJSON(text)
+		}
+		if err != nil {
+			return fmt.Errorf("line %d: %w", node.Line, err)
+		}
+		use(manifest{kind, object, node})
 	}
-	return all, nil
+	return nil
+}
+
+// describeError gives an error of readWorkloads its line in the file. The parser has no field for that.
+func (f File) describeError(err error) string {
+	text := strings.TrimPrefix(err.Error(), "yaml: ")
+	var line int
+	if _, err := fmt.Sscanf(text, "line %d:", &line); err != nil {
+		return text
+	}
+	line, _ = findOriginalPosition(f.cuts, line, 0)
+	_, cause, _ := strings.Cut(text, ":")
+	return fmt.Sprintf("line %d:%s", line, cause)
 }
 
 // findNode returns an empty node if a key is missing.
