@@ -54,8 +54,7 @@ func (d *DaemonConfig) listClaims(p rules.Plan) map[claim]string {
 	return keys
 }
 
-// settleClaims returns the files that must give way to another service, and the problems by file.
-func (d *DaemonConfig) settleClaims(plans []rules.Plan, earlier earlierPlans) (refused map[string]bool, problems map[string]Problems) {
+func (d *DaemonConfig) groupClaimants(plans []rules.Plan) map[claim][]claimant {
 	claimants := map[claim][]claimant{}
 	for i, p := range plans {
 		inGit := d.listGitClaims(&plans[i])
@@ -63,8 +62,13 @@ func (d *DaemonConfig) settleClaims(plans []rules.Plan, earlier earlierPlans) (r
 			claimants[c] = append(claimants[c], claimant{&plans[i], key, inGit[c].git})
 		}
 	}
+	return claimants
+}
+
+// settleClaims returns the files that must give way to another service, and the problems by file.
+func (d *DaemonConfig) settleClaims(plans []rules.Plan, earlier earlierPlans) (refused map[string]bool, problems map[string]Problems) {
 	refused, problems = map[string]bool{}, map[string]Problems{}
-	for c, all := range claimants {
+	for c, all := range d.groupClaimants(plans) {
 		if !c.isContested(all) {
 			continue
 		}

@@ -1,7 +1,10 @@
 package configs
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,10 +12,8 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
-
-// maxPlanFiles limits how many files the globs may match. More is probably a mistake.
-const maxPlanFiles = 20_000
 
 func checkPlanGlobs(root strict.Table, globs []string) {
 	for i, glob := range globs {
@@ -22,35 +23,45 @@ func checkPlanGlobs(root strict.Table, globs []string) {
 	}
 }
 
+var errTooManyPlans = errors.New("too many plans")
+
 // findPlanFiles returns the sorted files of the plans. It skips names that begin with "..", where
 // mounted ConfigMaps keep earlier versions, unless the glob itself contains them.
-func (d *DaemonConfig) findPlanFiles() ([]string, Problems) {
-	var files []string
-	var problems Problems
+// With too many files, it stops searching, and returns only that problem.
+func (d *DaemonConfig) findPlanFiles() (files []string, problems Problems, areTooMany bool) {
+	found := map[string]bool{}
+	allowed := d.planFolders()
 	for _, glob := range d.PlanGlobs {
 		folder, pattern := d.splitPlanGlob(glob)
-		search := newPlanSearchFS(folder, d.planFolders())
-		found, err := doublestar.Glob(search, pattern)
+		search := newPlanSearchFS(folder, allowed)
+		hasMatch := false
+		err := doublestar.GlobWalk(search, pattern, func(name string, entry fs.DirEntry) error {
+			path := filepath.Join(folder, name)
+			if !entry.Type().IsRegular() && isFolder(path) {
+				return nil
+			}
+			hasMatch = true
+			found[path] = true
+			if len(found) > userfile.MaxPlanFiles {
+				return errTooManyPlans
+			}
+			return nil
+		})
+		if errors.Is(err, errTooManyPlans) {
+			p := d.LocateKey("plans")
+			p.Message = "plans: more than 20,000 files match, which is the limit, so none is read"
+			p.Hint = "narrow the globs, or split the plans among several daemons"
+			return nil, Problems{p}, true
+		}
 		problems = append(problems, search.problems...)
 		if err != nil {
 			problems = append(problems, Problem{File: d.FilePath, Message: fmt.Sprintf("plans: %q: %v", glob, err)})
 		}
-		for i, name := range found {
-			found[i] = filepath.Join(folder, name)
-		}
-		found = slices.DeleteFunc(found, isFolder)
-		if len(found) == 0 && !d.DerivesPlans("") {
+		if !hasMatch && !d.DerivesPlans("") {
 			problems = append(problems, Problem{File: d.FilePath, Message: fmt.Sprintf("plans: no file matches %q", glob), IsWarning: true})
 		}
-		files = append(files, found...)
 	}
-	slices.Sort(files)
-	files = slices.Compact(files)
-	if len(files) > maxPlanFiles {
-		problems = append(problems, Problem{File: d.FilePath, Message: fmt.Sprintf("plans: %d files match, but at most %d are allowed", len(files), maxPlanFiles)})
-		files = files[:maxPlanFiles]
-	}
-	return files, problems
+	return slices.Sorted(maps.Keys(found)), problems, false
 }
 
 // PathForNewPlan returns where a plan with this file name would be loaded, or false if no glob allows it.

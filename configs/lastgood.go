@@ -88,9 +88,16 @@ func (s LoadedConfig) ProblemsInPlanFile(file string) (own Problems) {
 
 // LoadPlansOrLastGoodAndStoreNew loads all plans and replaces broken ones by their last good versions.
 // These are in previous, the configuration that was in force (empty at start), or in store, which
-// may be nil. New plans are stored for the next time.
+// may be nil. New plans are stored for the next time. If there are too many files, previous stays in force.
 func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c ComponentCatalog, previous LoadedConfig, store LastGoodPlanStore) LoadedConfig {
-	w, problems := loadAllPlans(d, c)
+	files, problems, areTooMany := d.findPlanFiles()
+	if areTooMany {
+		previous.DaemonConfig = cmp.Or(previous.DaemonConfig, d)
+		previous.Problems = problems
+		return previous
+	}
+	w, more := loadAllPlans(files, d, c)
+	problems = append(problems, more...).SortedWithoutDuplicates()
 	plans := slices.Clone(w.plans)
 	if previous.plansBeforeShadowMode != nil {
 		previous.PlansInForce = previous.plansBeforeShadowMode // shadow mode may have ended
@@ -110,7 +117,7 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 			config.addLastGoodPlan(d, c, p)
 		}
 	}
-	for _, file := range listBrokenPlanFileNames(d, w, problems) {
+	for _, file := range listBrokenPlanFileNames(d, files, w, problems) {
 		useLastGood(file)
 	}
 	earlier := newEarlierPlans(ctx, previous, store)
@@ -123,17 +130,16 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 	config.Problems = append(config.Problems, c.referenceServiceWarnings(w, config.PlansInForce)...).SortedWithoutDuplicates()
 	config.plansBeforeShadowMode, config.PlansInForce = config.PlansInForce, d.plansWithShadowModeIfSet(config.PlansInForce)
 	config.indexPlans()
-	config.readBrokenFiles()
+	config.readBrokenFiles(files)
 	return config
 }
 
 // readBrokenFiles is for the workloads that a template protects in their place.
-func (s *LoadedConfig) readBrokenFiles() {
+func (s *LoadedConfig) readBrokenFiles(files []string) {
 	d := s.DaemonConfig
 	if !d.DerivesPlans("") {
 		return
 	}
-	files, _ := d.findPlanFiles()
 	inForce := mapFilesToPlanHashes(s.PlansInForce)
 	for _, path := range files {
 		if file := d.makePathRelativeToDaemonConfig(path); inForce[file] == "" {
@@ -198,8 +204,7 @@ func (s *LoadedConfig) replaceRefusedPlans(earlier earlierPlans, useLastGood fun
 }
 
 // listBrokenPlanFileNames lists the files without a valid plan, named as in Plan.File.
-func listBrokenPlanFileNames(d *DaemonConfig, all loadedPlans, problems Problems) []string {
-	files, _ := d.findPlanFiles()
+func listBrokenPlanFileNames(d *DaemonConfig, files []string, all loadedPlans, problems Problems) []string {
 	loadedHashes := mapFilesToPlanHashes(all.plans)
 	var broken []string
 	for _, path := range files {

@@ -52,7 +52,9 @@ func (f planFolders) locate(path string) (folder, name string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	for _, configured := range f {
+	// Each try follows links, and every team may have a folder. So those that the path names come first.
+	named := slices.DeleteFunc(slices.Clone(f), func(configured string) bool { return !strings.HasPrefix(path, configured) })
+	for _, configured := range append(named, f...) {
 		if folder, err = resolveLinks(configured); err != nil {
 			continue
 		}
@@ -105,28 +107,50 @@ type planSearchFS struct {
 	allowedFolders    planFolders
 	firstNameByTarget map[string]string
 	problems          Problems
+
+	targetsOfPlainFolders map[string]string // they are no links, so none need be followed again
+	lastName              string            // ** reads each folder twice in a row
+	lastEntries           []fs.DirEntry
 }
 
 func newPlanSearchFS(folder string, allowed planFolders) *planSearchFS {
 	files, _ := os.DirFS(folder).(fs.StatFS) // as documented
-	return &planSearchFS{StatFS: files, folder: folder, allowedFolders: allowed, firstNameByTarget: map[string]string{}}
+	return &planSearchFS{StatFS: files, folder: folder, allowedFolders: allowed, firstNameByTarget: map[string]string{}, targetsOfPlainFolders: map[string]string{}}
 }
 
 // ReadDir leaves out names that begin with "..", where mounted ConfigMaps keep their versions.
 func (s *planSearchFS) ReadDir(name string) ([]fs.DirEntry, error) {
-	path := filepath.Join(s.folder, name)
-	folder, below, err := s.allowedFolders.locate(path)
-	if errors.Is(err, errOutsidePlanFolders) {
-		s.problems = append(s.problems, Problem{File: path, Message: strict.NewUnreadableFileError(err).Error()})
+	if name == s.lastName {
+		return s.lastEntries, nil
 	}
+	path := filepath.Join(s.folder, name)
+	target, isPlainFolder := s.targetsOfPlainFolders[path]
+	if !isPlainFolder {
+		folder, below, err := s.allowedFolders.locate(path)
+		if errors.Is(err, errOutsidePlanFolders) {
+			s.problems = append(s.problems, Problem{File: path, Message: strict.NewUnreadableFileError(err).Error()})
+		}
+		if err != nil {
+			return nil, err
+		}
+		target = filepath.Join(folder, below)
+	}
+	s.firstNameByTarget[target] = cmp.Or(s.firstNameByTarget[target], name)
+	if s.firstNameByTarget[target] != name {
+		if _, err := os.Readlink(path); err == nil {
+			return nil, nil // a link to a folder that was searched already
+		}
+	}
+	entries, err := os.ReadDir(target)
 	if err != nil {
 		return nil, err
 	}
-	target := filepath.Join(folder, below)
-	s.firstNameByTarget[target] = cmp.Or(s.firstNameByTarget[target], name)
-	if _, err := os.Readlink(path); err == nil && s.firstNameByTarget[target] != name {
-		return nil, nil // a link to a folder that was searched already
+	for _, e := range entries {
+		if e.IsDir() {
+			s.targetsOfPlainFolders[filepath.Join(path, e.Name())] = filepath.Join(target, e.Name())
+		}
 	}
-	entries, err := os.ReadDir(target)
-	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "..") }), err
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "..") })
+	s.lastName, s.lastEntries = name, entries
+	return entries, nil
 }

@@ -190,7 +190,7 @@ func (w *ConfigWatcher) foldersToWatch(s LoadedConfig) []string {
 // hashConfigFiles returns a hash of the daemon's file and all plans.
 func (w *ConfigWatcher) hashConfigFiles(d *DaemonConfig) [sha256.Size]byte {
 	sum := sha256.New()
-	files, _ := d.findPlanFiles()
+	files, _, _ := d.findPlanFiles()
 	for _, path := range files {
 		_, _ = fmt.Fprintf(sum, "%q %x\n", path, hashContentOrErrorText(d.planFolders().readPlanFile(path)))
 	}

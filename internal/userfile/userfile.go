@@ -22,6 +22,9 @@ const (
 	MaxYAML   Limit = 4 << 20
 )
 
+// MaxPlanFiles limits the plans of a daemon and of a check. More is probably a mistake.
+const MaxPlanFiles = 20_000
+
 func (l Limit) String() string {
 	if l < 1<<20 {
 		return fmt.Sprintf("%d KiB", l>>10)

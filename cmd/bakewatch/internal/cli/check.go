@@ -15,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/derive"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -141,6 +142,13 @@ func (c configCheckOptions) checkPlanFilesOrDaemonConfig(args []string) (configC
 		return configCheckResult{}, err
 	}
 	found := configCheckResult{plansByDaemonConfig: map[*configs.DaemonConfig][]rules.Plan{}}
+	if len(files) > userfile.MaxPlanFiles {
+		found.problems = configs.Problems{{
+			File: files[userfile.MaxPlanFiles], Message: "with this file, there are more than 20,000 plans, which is the limit, so none is read",
+			Hint: "name fewer files, or split the plans among several daemons",
+		}}
+		return found, nil
+	}
 	for daemon, plans := range c.groupPlansByDaemonConfigFile(files) {
 		found.checkAndAddPlans(daemon, plans, c.newCatalogWithClusterCheck())
 	}
@@ -223,13 +231,15 @@ func expandFoldersToFiles(args []string, noun, extension string) ([]string, erro
 }
 
 // findFilesBelowFolder returns all files with the extension below a folder, except for the daemon's. It skips names that
-// begin with "..", because Kubernetes keeps copies of a mounted ConfigMap there.
+// begin with "..", because Kubernetes keeps copies of a mounted ConfigMap there. It stops once there are too many plans.
 func findFilesBelowFolder(folder, extension string) ([]string, error) {
 	var files []string
 	err := filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
 		switch name := entry.Name(); {
 		case err != nil:
 			return err
+		case extension == ".toml" && len(files) > userfile.MaxPlanFiles:
+			return fs.SkipAll
 		case path != folder && strings.HasPrefix(name, ".."):
 			if entry.IsDir() {
 				return fs.SkipDir

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/internal/userfile"
@@ -64,7 +65,7 @@ func (p *Program) checkEvent(cmd *cobra.Command, c configCheckOptions) error {
 	loaded := configs.LoadedConfig{DaemonConfig: &configs.DaemonConfig{Events: configs.ShippedEventCatalog()}}
 	hasConfig := c.daemonConfigFile != "" || fileExists(DefaultDaemonConfigFile)
 	if hasConfig {
-		daemon, problems := configs.LoadDaemonConfig(cmp.Or(c.daemonConfigFile, DefaultDaemonConfigFile), NewComponentCatalog())
+		daemon, problems := settings.LoadDaemonConfigWithinPlanLimit(cmp.Or(c.daemonConfigFile, DefaultDaemonConfigFile), NewComponentCatalog())
 		if daemon == nil {
 			return p.printConfigCheckResultAndReturnFailure(configCheckResult{problems: problems}, c)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/manifests"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 )
 
@@ -61,7 +62,7 @@ func (p *Program) addManifests(ctx context.Context, found *configCheckResult, fi
 		return newUsageError("manifests need the config file, which says what a workload may set: name it with --config")
 	}
 	catalog := c.newCatalog()
-	d, problems := configs.LoadDaemonConfig(config, catalog)
+	d, problems := settings.LoadDaemonConfigWithinPlanLimit(config, catalog)
 	found.problems = append(found.problems, problems...)
 	if d == nil {
 		return nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/rules"
@@ -103,7 +104,7 @@ func (o initOptions) openFolder(address scaffold.PrometheusAddress) (f scaffold.
 	var problems configs.Problems
 	switch f.Catalog = NewComponentCatalog(); {
 	case fileExists(o.daemonConfigFile):
-		f.Daemon, problems = configs.LoadDaemonConfig(o.daemonConfigFile, f.Catalog)
+		f.Daemon, problems = settings.LoadDaemonConfigWithinPlanLimit(o.daemonConfigFile, f.Catalog)
 	case address.URL == "":
 		return f, "", newUsageError("there is no %s: name your Prometheus with --prometheus URL", o.daemonConfigFile)
 	default:

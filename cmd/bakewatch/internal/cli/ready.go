@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/internal/phrase"
@@ -184,7 +185,7 @@ func (p *Program) findReasonNotToFailOpen(d rules.Deployment) string {
 	if !fileExists(file) {
 		return ""
 	}
-	daemon, _ := configs.LoadDaemonConfig(file, NewComponentCatalog())
+	daemon, _ := settings.LoadDaemonConfigWithinPlanLimit(file, NewComponentCatalog())
 	if daemon == nil {
 		return "--fail-open doesn't apply, because " + file + " has errors and may have a policy that forbids it"
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
-	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/internal/version"
 )
 
@@ -43,7 +43,7 @@ NATS is a standby, and takes over if the first one stops.`,
 }
 
 func (p *Program) runDaemon(ctx context.Context, file, replica, pod string, log *slog.Logger) error {
-	cfg, problems := configs.LoadDaemonConfig(file, NewComponentCatalog())
+	cfg, problems := settings.LoadDaemonConfigWithinPlanLimit(file, NewComponentCatalog())
 	if cfg == nil && !fileExists(file) {
 		return withErrorHint(fmt.Errorf("%s doesn't exist", file), "name the config file with --config; for an example, see configs/bakewatch.toml in the repository")
 	}

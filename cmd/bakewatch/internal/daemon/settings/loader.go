@@ -80,10 +80,22 @@ func (l *Loader) newBuilder() clients.Builder {
 	return clients.Builder{Log: l.Log, Conn: l.Conn, ConfigMaps: ConfigMapStore{l.Facts}, ListNeighbors: l.Settings.listNeighbors}
 }
 
+// LoadDaemonConfigWithinPlanLimit also takes a file for invalid if it names too many plans. It reads none of them.
+func LoadDaemonConfigWithinPlanLimit(file string, c configs.ComponentCatalog) (*configs.DaemonConfig, configs.Problems) {
+	d, problems := configs.LoadDaemonConfig(file, c)
+	if d == nil {
+		return nil, problems
+	}
+	if _, refusal := configs.LoadAndCheckPlanFiles(nil, d, c); refusal.HasErrors() {
+		return nil, refusal
+	}
+	return d, problems
+}
+
 // load is the first half of every reload, whether a request, a signal or a changed file began it.
 func (l *Loader) load(ctx context.Context, before configs.LoadedConfig) configs.LoadedConfig {
 	v := reviser{catalog: l.Catalog, builder: l.newBuilder(), atStart: l.atStart, running: l.running, plans: before.PlansInForce}
-	written, problems := configs.LoadDaemonConfig(l.File, l.Catalog)
+	written, problems := LoadDaemonConfigWithinPlanLimit(l.File, l.Catalog)
 	if written == nil {
 		l.running = v.keepPrevious(problems.WithoutWarnings().String())
 	} else {
