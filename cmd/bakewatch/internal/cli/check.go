@@ -70,28 +70,7 @@ one line, and warnings and errors are shown in full. To see all that was found o
 			if c.event.file != "" && len(args) > 0 {
 				return newUsageError("--event takes no plans: name the config file with --config")
 			}
-			if c.event.file != "" {
-				return p.checkEvent(cmd, c)
-			}
-			found, err := p.checkFiles(cmd.Context(), args, c)
-			if err != nil {
-				return err
-			}
-			for d := range found.plansByDaemonConfig {
-				if len(args) > 0 || !d.DerivesPlans("") {
-					break
-				}
-				if err := p.addDerivedPlans(cmd.Context(), &found, d, c); err != nil {
-					return err
-				}
-			}
-			if c.isLive {
-				if err := p.addLiveFindings(cmd.Context(), &found, c.isOffline); err != nil {
-					return err
-				}
-			}
-			found.protection = found.assessProtection(cmd.Context(), p.now)
-			return p.printConfigCheckResultAndReturnFailure(found, c)
+			return runUntilStopped(cmd.Context(), c.isLive, func() error { return p.checkAndPrint(cmd, args, c) })
 		}),
 	}
 	cmd.Flags().StringVarP(&c.daemonConfigFile, "config", "c", "", "the config file (default: the nearest bakewatch.toml)")
@@ -104,6 +83,34 @@ one line, and warnings and errors are shown in full. To see all that was found o
 	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", "", "of the workloads in manifests that name none")
 	c.event.addFlags(cmd)
 	return cmd
+}
+
+func (p *Program) checkAndPrint(cmd *cobra.Command, args []string, c configCheckOptions) error {
+	if c.event.file != "" {
+		return p.checkEvent(cmd, c)
+	}
+	found, err := p.checkFiles(cmd.Context(), args, c)
+	if err != nil {
+		return err
+	}
+	for d := range found.plansByDaemonConfig {
+		if len(args) > 0 || !d.DerivesPlans("") {
+			break
+		}
+		if err := p.addDerivedPlans(cmd.Context(), &found, d, c); err != nil {
+			return err
+		}
+	}
+	if c.isLive {
+		if err := p.addLiveFindings(cmd.Context(), &found, c.isOffline); err != nil {
+			return err
+		}
+	}
+	found.protection = found.assessProtection(cmd.Context(), p.now)
+	if err := cmd.Context().Err(); err != nil { // answers may be missing
+		return err
+	}
+	return p.printConfigCheckResultAndReturnFailure(found, c)
 }
 
 type configCheckResult struct {
