@@ -292,3 +292,20 @@ func TestAServiceThatTakesOverAnotherOwnersNameKeepsItsOwnPast(t *testing.T) {
 		}
 	})
 }
+
+func TestEvidenceReachesTheWatchOfTheFormerName(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		s.deployAndAnnounce("2")
+		s.follow(true)
+		failed := rules.TestResult{Kind: "functional", Name: "smoke"}
+		c, err := s.replicas[0].Prepare(s.t.Context(), watcher.Preparation{
+			Deployment: rules.Deployment{Service: "till", Environment: "production", Version: "2", Evidence: []rules.TestResult{failed}},
+		})
+		if note := s.replicas[0].DescribeUseOfEvidence(c); err != nil || !strings.Contains(note, fmt.Sprint("watch ", s.show("till").WatchSeq)) {
+			t.Errorf("%q, %v", note, err)
+		}
+		if got, _ := s.replicas[0].FindCandidate(s.t.Context(), watchertest.CheckoutLaneID, "2"); len(got.TestResults) != 1 {
+			t.Errorf("the former lane has %+v", got)
+		}
+	})
+}

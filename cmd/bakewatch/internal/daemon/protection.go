@@ -59,12 +59,16 @@ func (d *protectionDesk) ForecastLanes(ctx context.Context, ids []rules.LaneID) 
 
 func (d *protectionDesk) forecastLanes(ctx context.Context, forecaster *protection.Forecaster, ids []rules.LaneID) forecasts {
 	var subjects []protection.Subject
+	forecasts := map[rules.LaneID]*watcher.Protection{}
 	for _, id := range ids {
-		if !d.member.IsForeign(id) {
+		switch name := d.member.Settings.Names.Load().FindNewName(id); {
+		case d.member.IsForeign(id):
+		case name != "":
+			forecasts[id] = &watcher.Protection{Outcome: "would be watched as " + name}
+		default:
 			subjects = append(subjects, protection.Subject{Lane: id, Plan: d.member.FindPlan(rules.Deployment{Service: id.Service, Environment: id.Environment})})
 		}
 	}
-	forecasts := map[rules.LaneID]*watcher.Protection{}
 	for i, p := range forecaster.ForecastAll(ctx, subjects, maxForecastWait) {
 		forecasts[subjects[i].Lane] = &p
 	}

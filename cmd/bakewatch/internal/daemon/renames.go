@@ -80,6 +80,9 @@ func (k *renameKeeper) Update(ctx context.Context) error {
 			continue
 		}
 		renames, newNames[r.From.Service] = append(renames, r), r.To.Service
+		earlier, err := k.listEarlierRenames(ctx, lane, r.To, moves)
+		renames = append(renames, earlier...)
+		errs = append(errs, err)
 	}
 	k.Settings.Names.Store(rename.IndexNames(renames))
 	k.ShareWatches()
@@ -123,6 +126,29 @@ func (k *renameKeeper) findRename(ctx context.Context, lane *watcher.Lane, moves
 	r := rename.Rename{From: lane.ID, To: lane.ID, KeepsTargets: owner == plan.Owner}
 	r.To.Service = plan.Service
 	return r, err
+}
+
+// listEarlierRenames leads past a name that was never watched, because the last watch is still under the name before it.
+func (k *renameKeeper) listEarlierRenames(ctx context.Context, between *watcher.Lane, to rules.LaneID, moves map[rules.LaneID]rules.LaneID) (renames []rename.Rename, err error) {
+	if between.OpenWatch != nil || len(between.Ledger.PastWatches) > 0 {
+		return nil, nil
+	}
+	isCopied := map[rules.LaneID]bool{}
+	for _, former := range between.Ledger.Inherited.Copied {
+		isCopied[former.Lane] = true
+	}
+	for lane := range k.Owner.AllLanes {
+		_, hasMoved := moves[lane.ID]
+		if !isCopied[lane.ID] || hasMoved || k.plans.Find(lane.ID) != nil || k.plans.FindSuccessor(lane.ID) != nil {
+			continue
+		}
+		owner, err := k.findOwner(ctx, lane)
+		if err != nil {
+			return nil, fmt.Errorf("read who owned %s: %w", lane.ID, err)
+		}
+		renames = append(renames, rename.Rename{From: lane.ID, To: to, KeepsTargets: owner == k.plans.FindOwner(to)})
+	}
+	return renames, nil
 }
 
 // findOwner returns that of the lane's last watch, or "".

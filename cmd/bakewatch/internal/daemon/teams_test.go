@@ -138,3 +138,20 @@ func TestOrdersAndTheGateFollowAFormerName(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastWatchIsFoundAfterTwoRenamesWithoutAReleaseBetween(t *testing.T) {
+	r := startReloadTest(t, "")
+	r.announceShop()
+	_, err := r.role.owner.Load().CancelWatch(t.Context(), watcher.WatchRef{NumberEventIDOrService: "shop"}, authority.NewClaimedLocalNameProof("ana"), "it is fine")
+	expectNoErrors(t, err)
+	for _, names := range [][2]string{{"shop", "store"}, {"store", "till"}} {
+		r.stop()
+		r.writePlanOf(names[1], "aliases = ['"+names[0]+"']")
+		r.start()
+		expectNoErrors(t, r.renames.Load().Update(t.Context()))
+	}
+	view, err := r.role.owner.Load().ShowWatch(t.Context(), watcher.WatchRef{NumberEventIDOrService: "till"})
+	if names := r.settings.Names.Load(); err != nil || view.RenamedTo != "till" || names.LeavesTargetsBehind(view.Lane) {
+		t.Errorf("got %+v, %v", view, err)
+	}
+}

@@ -31,7 +31,10 @@ func (d *Desk) Prepare(ctx context.Context, p watcher.Preparation) (c watcher.Ca
 		}
 		err := d.cfg.Apply(ctx, id, watcher.LaneInput{Candidate: &in})
 		c, _ = h.FindCandidate(in.Version)
-		return err
+		if err != nil {
+			return err
+		}
+		return d.passEvidenceToFormerLanes(ctx, p)
 	})
 	return c, err
 }

@@ -12,6 +12,9 @@ import (
 func (d *Desk) DescribeUseOfEvidence(c watcher.Candidate) string {
 	id, version := c.Deployment.LaneID(), c.Deployment.Version
 	own, _ := d.cfg.Lanes.Snapshot(id)
+	if watched := d.listWatchedFormerLanes(id); own.OpenWatch == nil && len(watched) > 0 {
+		own, _ = d.cfg.Lanes.Snapshot(watched[0].ID)
+	}
 	var notes []string
 	switch w := own.OpenWatch; {
 	case w != nil && rules.IsSameVersion(w.Deployment.Version, version):

@@ -1,6 +1,7 @@
 package desk
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -68,6 +69,35 @@ func (d *Desk) findRollbackUnderNewName(former *watcher.Lane, watch uint64) uint
 	both := *current.Lane
 	both.Ledger.PastWatches = slices.Concat(former.Ledger.PastWatches, both.Ledger.PastWatches)
 	return both.FindLaterRollback(watch)
+}
+
+// listWatchedFormerLanes returns those where a watch finishes under a former name of the lane.
+func (d *Desk) listWatchedFormerLanes(id rules.LaneID) (watched []*watcher.Lane) {
+	for _, r := range d.cfg.Names().ListRenamesTo(id) {
+		if former, _ := d.cfg.Lanes.Snapshot(r.From); former.OpenWatch != nil {
+			watched = append(watched, former.Lane)
+		}
+	}
+	return watched
+}
+
+// passEvidenceToFormerLanes lets their rules judge it. It asks for no approval there. It runs in the loop.
+func (d *Desk) passEvidenceToFormerLanes(ctx context.Context, p watcher.Preparation) error {
+	if len(p.Deployment.Evidence) == 0 {
+		return nil
+	}
+	for _, former := range d.listWatchedFormerLanes(p.Deployment.LaneID()) {
+		evidence := watcher.Preparation{Deployment: p.Deployment, SenderName: p.SenderName}
+		evidence.Deployment.Service, evidence.Deployment.Environment = former.ID.Service, former.ID.Environment
+		in := watcher.CandidateInput{Version: former.CandidateName(p.Deployment.Version), Plan: *former.OpenWatch.Plan, Preparation: &evidence}
+		if err := former.CheckCandidateInput(in, d.cfg.Loop.Now()); err != nil {
+			return fmt.Errorf("%w: the watch of %s can't take it: %w", watcher.ErrRefused, former.ID, err)
+		}
+		if err := d.cfg.Apply(ctx, former.ID, watcher.LaneInput{Candidate: &in}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // adoptWatch returns the former lane's ended watch as the new lane would have it.
