@@ -56,3 +56,13 @@ func TestAServiceWhosePodsMayNotStartHasNotRecovered(t *testing.T) {
 		t.Errorf("got %q, and the pages %q", e.Text, pages)
 	}
 }
+
+func TestAPageSaysAtOnceThatTheTimeoutStoppedAScriptWhoseTargetIsLive(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan()).deployBreachAndStartRollback()
+	result, first := l.newRollbackResult(actions.ResultDone), len(l.entries)
+	result.Leftovers = release.Leftovers{Text: "Bakewatch stopped back.sh at the plan's timeout.", NeedPeople: true, AreOfTimeout: true}
+	l.submitInput(watcher.LaneInput{RollbackResult: result})
+	if pages := fmt.Sprint(l.pagesSince(first)); !strings.Contains(pages, "stopped at the timeout") {
+		t.Errorf("at once, the pages are %s", pages)
+	}
+}

@@ -40,7 +40,7 @@ func (e *executor) FindLeftovers(context.Context) release.Leftovers {
 		return release.Leftovers{}
 	}
 	text := "Bakewatch stopped " + e.options.RollbackCommand[0] + " at the plan's timeout. Check what it has left undone."
-	return release.Leftovers{Text: text, NeedPeople: true}
+	return release.Leftovers{Text: text, NeedPeople: true, AreOfTimeout: true}
 }
 
 // outputFlushTimeout is reached if a command's background process keeps its output open.

@@ -33,6 +33,8 @@ type Leftovers struct {
 	Text string `json:"text"` // full sentences
 	// NeedPeople means that nothing shows that the target works with them. The service doesn't count as recovered.
 	NeedPeople bool `json:"needs_people,omitempty"`
+	// AreOfTimeout means that the plan's timeout stopped a script that can't be repeated.
+	AreOfTimeout bool `json:"of_timeout,omitempty"`
 }
 
 // Reach is what a tool released together with a rollback's subject, and how that can go back. It names objects, never

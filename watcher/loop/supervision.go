@@ -78,8 +78,8 @@ func (o *Owner) confirmLease(ctx context.Context) error {
 // confirmRollbackCall returns nil if this replica holds the lease and the server knows no newer deployment. It reads
 // the events before the journal, so that it can't miss one that moves from there to here.
 func (o *Owner) confirmRollbackCall(ctx context.Context, id rules.LaneID, key string) error {
-	if cause := context.Cause(o.tasks.Ctx); cause != nil { // a script that has asked to be tried again isn't
-		return actions.MarkErrorPermanent(cause)
+	if o.tasks.Ctx.Err() != nil { // a script that has asked to be tried again isn't
+		return actions.MarkErrorPermanent(errors.New("the daemon lost NATS or its lease, or was stopped, before the next attempt"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()

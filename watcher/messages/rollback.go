@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
@@ -62,6 +63,13 @@ func renderRollbackEnd(m *actions.Message, e messageContext) []actions.Audience 
 	case e.RollbackResult.Proposal.State == proposal.Withdrawn:
 		m.Title, m.Lines = formatTitleWithDeployment(m, " is no longer being rolled back"), []string{e.RollbackResult.FailureOrDoubtReason}
 		return chatAudienceOnly
+	case w.HasRollbackOrFallbackSucceeded() && e.RollbackResult.Leftovers.AreOfTimeout:
+		m.Level, m.Title = actions.LevelUrgent, fmt.Sprintf("%s (%s) is back on %s, but its script was stopped at the timeout", m.Service, describePlace(m), m.Target)
+		m.Lines = nil
+		addWholeLine(m, e.RollbackResult.Leftovers.Text)
+		addBackground(m, w)
+		addPageLines(m, "Next, Bakewatch checks that the service recovers. Details: bakewatch show "+m.Watch)
+		return pageAndChatAudiences
 	case w.HasRollbackOrFallbackSucceeded() && w.RollbackIntent.RunsFallbackInsteadOfRollback:
 		m.Title = formatTitleWithDeployment(m, ": %s ran. Checking whether it helped", w.RollbackIntent.ExecutorName)
 		return chatAudienceOnly
@@ -123,6 +131,9 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 	}
 	m.Lines = nil
 	addWholeLine(m, e.Text) // its figures come last
+	if needsPeople && result.Leftovers.AreOfTimeout && !phrase.Quotes(e.Text, result.Leftovers.Text) {
+		addWholeLine(m, result.Leftovers.Text)
+	}
 	if e.Recovery == "" {
 		addBackground(m, e.watchAfter)
 	} else { // that result has newer figures, and says more about the cause
