@@ -22,7 +22,7 @@ type ArmingChange struct {
 	Stored *disarm.Order `json:"stored,omitempty"`
 }
 
-// HowToArm follows the news that rollbacks are disarmed.
+// HowToArm can follow the news that rollbacks are disarmed. It says nothing of a team's disarm.
 const HowToArm = `"bakewatch arm" allows rollbacks again, with --service if the disarm had that. To see who may run it: bakewatch list`
 
 // ArmingHistory is what the journal says about disarming and arming. The switch itself is stored elsewhere,

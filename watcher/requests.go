@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -126,7 +127,7 @@ func describeRefusal(ruling authority.Ruling) string {
 		reasons = append(reasons, "No [[authority]] of the plan allows it.")
 	}
 	if isLimitedByDisarming(ruling) {
-		reasons = append(reasons, HowToArm)
+		reasons = append(reasons, disarm.HowToArm)
 	}
 	return strings.Join(reasons, " ")
 }

@@ -105,6 +105,9 @@ func describeScope(key string) string {
 	return key
 }
 
+// HowToArm follows the news that rollbacks are disarmed.
+const HowToArm = `"bakewatch arm" allows rollbacks again, with --service or --owner if the disarm had that. To see who may run it: bakewatch list`
+
 // ArmCommand returns the command that ends the key's order.
 func ArmCommand(key string) string {
 	switch owner := FindTeam(key); {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -145,7 +146,7 @@ func addCommands(m *actions.Message, w *watcher.Watch) {
 		addPageLines(m, replaceByHandText(m), "Details: bakewatch show "+m.Watch)
 	}
 	if limit, _ := r.BindingLimit(); limit.Name == authority.DisarmedPowerLimitName {
-		addPageLines(m, watcher.HowToArm)
+		addPageLines(m, disarm.HowToArm)
 	}
 	if r.ExpectedAutoRollback.IsPossible {
 		addPageLines(m, "To keep it live: bakewatch cancel "+m.Watch)

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/disarm"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
@@ -110,7 +111,7 @@ func (s watchSummarizer) summarizeBake() watchSummary {
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To go back to " + s.RollbackTarget, s.formatCommandForWatch("rollback", "--reason …")})
 	}
 	if s.DisarmedReason != "" {
-		summary.details = append(summary.details, watcher.HowToArm)
+		summary.details = append(summary.details, disarm.HowToArm)
 	}
 	if s.Stage != nil && s.Stage.PromotableSince.IsZero() {
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To wait for stage " + s.Stage.Name, s.formatCommandForWatch("wait", "--stage", s.Stage.Name)})

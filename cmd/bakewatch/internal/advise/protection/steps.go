@@ -53,7 +53,7 @@ func (f facts) listSteps() []step {
 	case len(steps) > 0:
 		return steps
 	case f.RollbacksDisarmedReason != "":
-		return []step{{"arm", "When it is safe, run this, with the --service or --local that disarmed them", "bakewatch arm"}}
+		return []step{{"arm", "When it is safe, run this, with the --service, --owner or --local that disarmed them", "bakewatch arm"}}
 	case f.lacksSureTarget() && f.Deployment.FeatureFlag == "" && ruling.FallbackExecutorName == "":
 		return []step{f.newTargetStep()}
 	}
