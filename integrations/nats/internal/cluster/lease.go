@@ -115,7 +115,7 @@ func (l *Lease) RunWheneverHeld(ctx context.Context, act func(ctx context.Contex
 		case ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):
 			return nil
 		case errors.Is(err, ErrLeaseLost):
-			l.log.Warn("this daemon is no longer active", slog.Any("error", err))
+			l.log.Info("this daemon is no longer active", slog.Any("error", err))
 		default:
 			return err
 		}
