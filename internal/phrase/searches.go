@@ -168,6 +168,9 @@ func CallsMissing(message, section string) bool {
 	return strings.Contains(message, "there is no ["+section+"]")
 }
 
+// IsAboutCommand reports whether the message of a missing file or program is about an executor's key `command`.
+func IsAboutCommand(message string) bool { return strings.HasPrefix(message, "command") }
+
 // HasCommand reports whether a line of a message offers one.
 func HasCommand(line string) bool { return strings.Contains(line, ": bakewatch ") }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty/pagerdutytest"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -239,7 +240,7 @@ func TestPersonOnCallIsAskedAndAcknowledgementExtendsDeadline(t *testing.T) {
 	if code := postTestAcknowledgementWebhook(t, d, "another secret", key, "PZOE123"); code != http.StatusUnauthorized {
 		t.Errorf("acknowledgement with a wrong signature: %d", code)
 	}
-	if code := postTestAcknowledgementWebhook(t, d, pagerdutytest.WebhookSecret, key, "PNOBODY"); code != http.StatusAccepted || !strings.Contains(said.String(), "see [person.NAME]") {
+	if code := postTestAcknowledgementWebhook(t, d, pagerdutytest.WebhookSecret, key, "PNOBODY"); code != http.StatusAccepted || !phrase.IsAboutUnknownPerson(said.String()) {
 		t.Errorf("acknowledgement without a [person.NAME]: %d", code)
 	}
 	// PagerDuty may deliver an acknowledgement from before the question late.

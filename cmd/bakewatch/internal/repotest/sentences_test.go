@@ -21,24 +21,27 @@ const homeOfSearches = "internal/phrase/searches.go"
 var otherSearchers = map[string]string{
 	"rules/summary.go": "package phrase imports it",
 
-	"cmd/benchmark":                                  "checks messages as a reader would",
-	"cmd/bakewatch/internal/year":                    "reads the log of a daemon under test",
-	"integrations/contract":                          "tests channels",
-	"rules/internal/picturetest":                     "tests rules",
-	"integrations/git/internal/change":               "reads the files of a repository",
-	"integrations/git/internal/edit":                 "reads the files of a repository",
-	"integrations/httpapi":                           "reads recipes, and the answers of other tools",
-	"integrations/prometheus/transport.go":           "reads the errors of Prometheus",
-	"integrations/alertmanager/alert.go":             "fills in users' placeholders",
-	"integrations/web/webconfig.go":                  "reads the errors of a library",
-	"rules/eventsource/source.go":                    "reads users' expressions",
-	"rules/internal/pods/trouble.go":                 "reads the reasons of Kubernetes",
-	"cmd/bakewatch/internal/daemon/cluster/podstate": "reads the reasons of Kubernetes",
-	"cmd/bakewatch/internal/cli/keysign.go":          "reads headers",
-	"internal/deployed/deployed.go":                  "quotes the title of a commit",
-	"internal/logpattern":                            "reads a service's logs",
-	"internal/planlinks/fill.go":                     "reads the names of routes",
-	"internal/releasetable/csv.go":                   "escapes cells",
+	"cmd/benchmark":                                   "checks messages as a reader would",
+	"cmd/bakewatch/internal/year":                     "reads the log of a daemon under test",
+	"integrations/contract":                           "tests channels",
+	"rules/internal/picturetest":                      "tests rules",
+	"integrations/git/internal/change":                "reads the files of a repository",
+	"integrations/git/internal/edit":                  "reads the files of a repository",
+	"integrations/kubernetes/internal/stall/blame.go": "reads the messages of Kubernetes",
+	"rules/eventsource/expression.go":                 "reads the errors of CEL",
+	"integrations/kubernetes/internal/argocd":         "reads the results of Argo CD",
+	"integrations/httpapi":                            "reads recipes, and the answers of other tools",
+	"integrations/prometheus/transport.go":            "reads the errors of Prometheus",
+	"integrations/alertmanager/alert.go":              "fills in users' placeholders",
+	"integrations/web/webconfig.go":                   "reads the errors of a library",
+	"rules/eventsource/source.go":                     "reads users' expressions",
+	"rules/internal/pods/trouble.go":                  "reads the reasons of Kubernetes",
+	"cmd/bakewatch/internal/daemon/cluster/podstate":  "reads the reasons of Kubernetes",
+	"cmd/bakewatch/internal/cli/keysign.go":           "reads headers",
+	"internal/deployed/deployed.go":                   "quotes the title of a commit",
+	"internal/logpattern":                             "reads a service's logs",
+	"internal/planlinks/fill.go":                      "reads the names of routes",
+	"internal/releasetable/csv.go":                    "escapes cells",
 }
 
 var (
@@ -46,7 +49,7 @@ var (
 	searchMethodName = regexp.MustCompile(`^(MatchString|Find(All)?String.*|ReplaceAll(Literal)?String.*)$`)
 	literalWords     = regexp.MustCompile(`"[^"]*[a-z][^"]*"`)
 	// proseName is that of fields, methods and parameters that hold sentences.
-	proseName      = regexp.MustCompile(`(Reasons?|Text|Title|Lines|Harm|Blame|Worse|Hint|Detail|Summarize)$`)
+	proseName      = regexp.MustCompile(`(Reasons?|Text|Title|Lines|Harm|Blame|Worse|Hint|Message|Detail|Summarize)$`)
 	proseParameter = regexp.MustCompile(`^(reason|title|headline|symptom|sentence|finding|said)$`)
 )
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -24,7 +24,7 @@ func newConfirmedOrder(ref watcher.WatchRef, by authority.IdentityProof, reason 
 func (r watchActionRequest) ref() watcher.WatchRef { return cmp.Or(r.ConfirmedRef, r.WatchRef) }
 
 func explainIfDaemonIsOlder(err error) error {
-	if errors.Is(err, watcher.ErrNotFound) && strings.Contains(err.Error(), nameOfNoWatch) {
+	if errors.Is(err, watcher.ErrNotFound) && phrase.Quotes(err.Error(), nameOfNoWatch) {
 		return fmt.Errorf("%w: the daemon is too old to check both versions, so it did nothing: upgrade it", watcher.ErrRefused)
 	}
 	return err

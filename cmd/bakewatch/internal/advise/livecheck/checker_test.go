@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -76,6 +78,18 @@ func TestWithoutNotesTheMistakesAreTheSame(t *testing.T) {
 	}
 	if lines := strings.Count(string(want), "\n"); found != lines {
 		t.Errorf("found %d of %d mistakes", found, lines)
+	}
+}
+
+func TestAFindingAboutAMetricCanBeToldWithoutItsName(t *testing.T) {
+	t.Parallel()
+	written, err := os.ReadFile(filepath.Join("testdata", "wrong.golden")) // TestEachMistakeIsNamedWithItsFix keeps it true
+	if err != nil {
+		t.Fatal(err)
+	}
+	finding := regexp.MustCompile(`http_\w+ has no label .*`).FindString(string(written))
+	if got := phrase.WithoutMetricName(finding); !strings.HasPrefix(got, "a metric has no label") {
+		t.Errorf("%q becomes %q", finding, got)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
@@ -16,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
@@ -91,7 +91,7 @@ func (b Builder) buildExecutor(name string, tool configs.ChannelOrExecutorConfig
 		inGit.UseNeighbors(b.ListNeighbors)
 	}
 	for _, p := range missing {
-		if p.SectionName == fmt.Sprintf("executor %q", name) && strings.HasPrefix(p.Message, "command") {
+		if p.SectionName == fmt.Sprintf("executor %q", name) && phrase.IsAboutCommand(p.Message) {
 			return Client{Executor: factory, Err: hostError{errors.New(p.Message)}, Limitation: "its rollbacks fail"}
 		}
 	}
