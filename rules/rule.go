@@ -232,7 +232,9 @@ type RuleSpec struct {
 	RegressionMargin    Margin             `json:"worse_by,omitzero" toml:"worse_by" doc:"Smallest difference that matters, such as 1.25x or +0.1pp. Default: 1.25x."`
 	RequiredImprovement Margin             `json:"better_by,omitzero" toml:"better_by" doc:"Instead of worse_by: how much better the version must be, such as 1.1x or +0.5pp. The rule is breached once it's proven not to be."`
 
-	By []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A finding there leads to a question. To let it roll back, set severity to critical. [] judges only the sum."`
+	By                 []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A finding there leads to a question. To let it roll back, set severity to critical. [] judges only the sum."`
+	AsksWithoutOldScan bool     `json:"ask_without_old_scan,omitempty" toml:"ask_without_old_scan" doc:"For security-scan with new_only: if the previous version has no scan, count all findings and ask at most, instead of having no data. Default: true in edition 2027."`
+
 	// JudgesRoutes is set when a plan is loaded, unless by is [].
 	JudgesRoutes bool `json:"by_route,omitempty"`
 	// TaskLabel names a worker's types of task. The sum allows for their mix, and their own tests only set Evaluation.TaskFinding.
@@ -253,6 +255,11 @@ type RuleSpec struct {
 	IsRaised bool `json:"raised,omitempty"`
 	// IsLimitOverWindow means that the plan writes a window beside the max of a test. The limit is kept while the value over that is.
 	IsLimitOverWindow bool `json:"max_over_window,omitempty"`
+	// MaxDecides is the plan's max_decides, for a rule on errors or latency that has a max.
+	MaxDecides bool `json:"max_decides,omitempty"`
+	// MaxFor and MaxMinRequests are the for and min_requests of a test. Older builds refuse those in their usual places.
+	MaxFor         Duration `json:"max_for,omitempty"`
+	MaxMinRequests int      `json:"max_min_requests,omitempty"`
 	// WarmUpSource is empty if the warm-up belongs to the version as a whole.
 	WarmUpSource WarmUpSource `json:"warm_up_from,omitempty"`
 	// EndsWarmUpEarly is set at the quick pace, unless the plan writes a warm_up.

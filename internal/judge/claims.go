@@ -34,7 +34,7 @@ func (s signs) chooseGravestClaim(j judged) {
 			return
 		}
 		c := j.rule.newCase(first.Release, f)
-		c.Underlying = first.Underlying
+		c.Underlying, c.Loss = first.Underlying, first.Loss
 		shareControl(c, first.Control)
 		sparesControl := c.Control.Result == control.Fine && first.Control.Result == control.AsBad && !first.Control.MayBeCold
 		hasOwnCause := (sparesControl || c.IsOtherTroubleThan(first)) && !j.rule.Group.mayBeOfFewInstances(c)
@@ -46,6 +46,43 @@ func (s signs) chooseGravestClaim(j judged) {
 		if isGraver(&f.Evaluation, j.Evaluation) {
 			f.Evaluation.Control = j.Control
 			j.rule.Case, *j.Evaluation = c, f.Evaluation
+		}
+	}
+}
+
+// weighMax lets the value over a written limit's window claim too, if the rule's tests allow less than that.
+func (s signs) weighMax(j judged, release course.Release) {
+	claimant, hasMax := j.rule.judge.(guard.MaxClaimant)
+	isBehind := j.MaxPower == rules.PowerNone
+	if !hasMax || isBehind || j.Verdict == rules.VerdictBlind || j.Verdict == rules.VerdictNoData {
+		return
+	}
+	f, exists := claimant.BreachOfMax(*j.Evaluation)
+	if !exists {
+		return
+	}
+	defer panics.Recover(j.leaveCauseUnknown)
+	c := j.rule.newCase(release, f)
+	c.Underlying = slices.Concat(s.casesOfPods(), s.casesOfInstances(release))
+	s.limitByPlanAndData(judged{j.rule, &f.Evaluation})
+	guard.Weigh(c).ApplyTo(&f.Evaluation)
+	switch isBreached := j.Verdict == rules.VerdictBreached; {
+	case isBreached && !isGraver(&f.Evaluation, j.Evaluation):
+	case f.Evaluation.Verdict != rules.VerdictHealthy:
+		j.rule.Case, *j.Evaluation = c, f.Evaluation
+	case j.Sign == "":
+		j.Sign, j.Reason = rules.SignRemark, f.Evaluation.Reason
+	}
+}
+
+// addFinalFailures tells a claim about retries how many attempts fail for good. Those are no successes either.
+func (s signs) addFinalFailures() {
+	i := slices.IndexFunc(s, func(j judged) bool { return j.rule.Kind == "error-rate" && j.rule.counter == picture.OwnCounter{} })
+	for _, j := range s {
+		if c := j.rule.Case; i >= 0 && c != nil && c.Counter.AreRetries {
+			var usual guard.Case
+			addComparisons(&usual, s[i].Comparisons)
+			c.Loss.FinalFailures, c.Loss.UsualFinalFailures = picture.Level{Sum: s[i].BadEvents, Count: s[i].TotalEvents}.Mean(), usual.Usual
 		}
 	}
 }

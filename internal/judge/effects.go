@@ -27,7 +27,7 @@ func (g *Group) measures() (all []effect.Measure) {
 
 // listEffectMeasures has none for a team's own counter, which says nothing of the service's error rate.
 func (r *Rule) listEffectMeasures() []effect.Measure {
-	if r.counter.IsSet() {
+	if r.counter.IsSet() || r.counter.AreRetries {
 		return nil
 	}
 	return effect.OfRule(r.Kind)

@@ -43,7 +43,7 @@ func (r *Rule) UsualRate() float64 {
 }
 
 func (p *Plan) graveTermsOf(r *Rule) grave.Terms {
-	terms := grave.Terms{DeployedAt: p.release.DeployedAt, Rollout: p.release.Rollout, Interval: p.grid.Interval, Settle: p.grid.Delay, WarmUp: r.warmUp}
+	terms := grave.Terms{DeployedAt: p.release.DeployedAt, Rollout: p.release.Rollout, Interval: p.grid.Interval, Settle: p.grid.Delay, WarmUp: r.warmUp, AreRetries: r.counter.AreRetries}
 	if !p.rollbackBeganAt.IsZero() { // its whole time counts as a start
 		terms.DeployedAt, terms.Rollout = p.rollbackBeganAt, rules.Rollout{}
 	}

@@ -23,6 +23,7 @@ func (s signs) weigh(release course.Release) {
 		}
 	}
 	s.joinCases(release)
+	s.addFinalFailures()
 	s.readControls(release)
 	for _, j := range s {
 		if j.weighAccepted(release) {
@@ -36,6 +37,7 @@ func (s signs) weigh(release course.Release) {
 			j.proposeAcceptance()
 		}
 		j.followEndedTrouble(release)
+		s.weighMax(j, release)
 	}
 }
 
@@ -137,8 +139,9 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
 	addComparisons(c, e.Comparisons)
 	c.IsWritten = r.isWritten(f.Evaluation)
+	c.Quantile = r.latency.Quantile
 	if r.readsDurations && r.margin.Factor > rules.DefaultRegressionMargin.Factor && !isOverLimit(f.Evaluation) {
-		c.LeastSlowdown, c.Quantile = r.margin.Factor, r.latency.Quantile
+		c.LeastSlowdown = r.margin.Factor
 	}
 	for _, o := range e.ReferenceObservations {
 		if o.ExplainsBreach {
@@ -154,6 +157,9 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	}
 	if f.Witness != nil {
 		f.Witness.Testify(c)
+	}
+	if r.Group != nil && c.AtMax.Window > 0 {
+		r.Group.book.TestifyAtMax(&c.Account, f.Focus.Route)
 	}
 	return c
 }

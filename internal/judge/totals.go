@@ -38,7 +38,7 @@ func (c Config) newMeters(interval time.Duration) meters {
 }
 
 func (r *Rule) startMeters(past *picture.Past) {
-	if !r.JudgesRequests() || r.counter.IsSet() {
+	if !r.JudgesRequests() || r.counter.IsSet() || r.counter.AreRetries {
 		return
 	}
 	m, own := &r.meters, r.meters.terms

@@ -23,6 +23,8 @@ type judge struct {
 	loneLabel string
 	callers   unattributed
 	rollout   rules.Rollout
+
+	hasWrittenMargin, suspectsPartAboveMax bool
 }
 
 func (r *Rule) newJudge(d rules.Deployment) *judge {
@@ -33,7 +35,7 @@ func (r *Rule) newJudge(d rules.Deployment) *judge {
 			learned = new(*learned)
 		}
 	}
-	e := &judge{atPlanCutoff: r.newSingleCutoffEvidence(main, d), rollout: rules.RolloutOf(d)}
+	e := &judge{atPlanCutoff: r.newSingleCutoffEvidence(main, d), rollout: rules.RolloutOf(d), hasWrittenMargin: r.hasWrittenMargin}
 	e.evidence = e.atPlanCutoff
 	if learned != nil {
 		e.atLearnedCutoff = r.newSingleCutoffEvidence(learned, d)
@@ -105,9 +107,14 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	}
 	result = e.withShift(result)
 	result.Reason += e.describeStarts()
+	e.holdToMax(&result)
 	e.addRoutes(&result)
 	e.addTasks(&result)
-	e.callers.addTo(e.Config, &result)
+	if !e.isMaxSoleTrigger() || e.callers.recent.BadShare() > e.atPlanCutoff.max.Share {
+		e.callers.addTo(e.Config, &result)
+	}
+	e.atPlanCutoff.max.remarkOnEstimate(&result)
+	e.requireMinRequests(&result)
 	return result
 }
 

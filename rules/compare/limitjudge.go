@@ -2,6 +2,7 @@ package compare
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
@@ -53,6 +54,7 @@ func (r *limitRule) NewEvidence(d rules.Deployment) rules.Evidence {
 		j.replacedVersion = d.Version
 	}
 	j.control, j.looksBack = r.replaced(d)
+	j.max = r.config.newMaxWindow(r.config.MinRequests)
 	return adapter.NewEvidence(*r.source(d), d, j)
 }
 
@@ -80,6 +82,7 @@ func (r *limitRule) locator(d rules.Deployment) rules.AffectedInstanceLocator {
 type limitJudge struct {
 	*limitRule
 	tracker         *threshold.Tracker
+	max             *maxWindow // nil after a rollback
 	looksBack       bool
 	deployedAt      time.Time
 	replacedVersion string
@@ -122,11 +125,38 @@ func (j *limitJudge) Learn(past *picture.Past) {
 func (j *limitJudge) Judge(step *picture.Step) guard.Finding {
 	o, err := j.observe(&step.Version)
 	result := guard.Found(j.tracker.Add(step.At, o, err))
+	if j.max != nil && err == nil && result.Window > 0 { // the tracker has counted the step
+		j.max.add(step.At, picture.Level{Sum: o.BadEvents, Count: o.TotalEvents}, step.Version.Durations.Buckets, true)
+		j.awaitWholeWindow(&result)
+		j.max.remarkOnEstimate(&result)
+	}
 	j.callers.add(&j.config.Config, step, j.deployedAt)
 	if j.callers.recent.BadShare() > *j.config.Limit {
 		j.callers.addTo(&j.config.Config, &result)
 	}
 	return result
+}
+
+// awaitWholeWindow keeps the first seconds of a window from standing for all of it.
+func (j *limitJudge) awaitWholeWindow(result *guard.Finding) {
+	isFull := j.max.all.Span >= j.max.Window
+	if !j.config.Settings.MaxDecides || isFull || result.Verdict != rules.VerdictBreached || j.max.isExceeded() {
+		return
+	}
+	result.Verdict, result.Sign, result.Attribution = rules.VerdictInconclusive, rules.SignDoubt, rules.BreachAttribution{}
+	result.Reason += fmt.Sprintf(" That is of only %s. So far, these are too few for a window of %s.", result.Window, j.config.Settings.Window)
+}
+
+// BreachOfMax implements guard.MaxClaimant.
+func (j *limitJudge) BreachOfMax(last rules.Evaluation) (guard.Breach, bool) {
+	return j.max.breach(last)
+}
+
+// Testify implements guard.Witness.
+func (j *limitJudge) Testify(c *guard.Case) {
+	if j.max != nil {
+		c.AtMax = j.max.atMax()
+	}
 }
 
 // Focus implements adapter.Judge.

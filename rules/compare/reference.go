@@ -30,7 +30,9 @@ func (r *Rule) WithReferenceServices(references []ReferenceRule) (*Rule, error) 
 	case c.requiresImprovement():
 		return nil, fmt.Errorf("reference services cannot be used for %s with better_by", c.CountedEventsNoun)
 	}
-	return &Rule{config: r.config, learnedCutoffConfig: r.learnedCutoffConfig, referenceRules: references}, nil
+	borrowing := *r
+	borrowing.referenceRules = references
+	return &borrowing, nil
 }
 
 // referenceService follows another service, to compare it with its own history.

@@ -97,7 +97,7 @@ func (e *evidence) usualRequests() float64 {
 // Testify implements guard.Witness.
 func (e *judge) Testify(c *guard.Case) {
 	c.IsWritten = c.IsWritten || e.atPlanCutoff.breaksLimit()
-	c.Yardstick = e.yardstickOfClaim()
+	c.AtMax, c.Yardstick = e.atMax(), e.yardstickOfClaim()
 	c.Demand = e.demandOfSum()
 	c.Demand.Label = e.loneLabel
 	if e.leader != nil {

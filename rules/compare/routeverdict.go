@@ -26,10 +26,11 @@ func (e *judge) addRoutes(result *guard.Finding) {
 	routes.SortWorstFirst(findings)
 	e.loneProbe = routes.FindLoneProbe(findings)
 	e.loneLabel = routes.FindLoneLabel(findings)
+	e.suspectsPartAboveMax = slices.ContainsFunc(findings, e.isSuspectAboveMax)
 	if slices.ContainsFunc(e.splits, (*routes.Split).IsActive) {
 		*result = e.withParts(*result, findings)
 	}
-	if slices.ContainsFunc(findings, func(f routes.Finding) bool { return f.IsInDoubt }) {
+	if slices.ContainsFunc(findings, e.holdsPassBack) {
 		withholdPass(result)
 		result.Sign = cmp.Or(result.Sign, rules.SignDoubt)
 	}

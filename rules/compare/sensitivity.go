@@ -34,6 +34,9 @@ func (r *Rule) EstimateSensitivity(history []eprocess.Counts, rowDuration time.D
 	if c.Settings.ControlGroups == nil || len(c.Settings.ControlGroups) > 0 {
 		c.Settings.ControlGroups = []rules.ControlGroupKind{rules.ControlBeforeDeployment}
 	}
+	if c.Settings.MaxDecides && !r.hasWrittenMargin {
+		c.Settings.ControlGroups = []rules.ControlGroupKind{}
+	}
 	start := (&Rule{config: c}).newSingleCutoffEvidence(&c, rules.Deployment{})
 	start.history.rows, start.history.fixedRowDuration = slices.Clone(history), rowDuration
 	if start.startJudge(); !start.judge.Config().HasHistory || c.requiresImprovement() {

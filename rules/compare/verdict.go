@@ -52,6 +52,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) guard.Finding {
 	result.Startup, result.Reason = e.startupRecord, e.buildReason(result, f)
 	result.ValueSinceOnset = e.findShareSinceOnset(result)
 	e.markColdStart(&result, f)
+	e.allowForSpike(&result)
 	e.remarkOnBetterDays(&result)
 	return result
 }

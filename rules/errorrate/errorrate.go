@@ -22,7 +22,7 @@ type Options struct {
 	ErrorsSelector   string            `json:"errors" toml:"errors" doc:"Counter of failed requests: http_requests_total{code=~\"5..\"}."`
 	RequestsSelector string            `json:"requests" toml:"requests" doc:"Counter of all requests."`
 	MaxErrorRatio    quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed share of failed requests: 1% or 0.01. Default: only compare."`
-	MinRequests      int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one failed request can't break max. Five failed ones of 20 are always enough."`
+	MinRequests      int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: none for a statistical test. For a static threshold, 20, or enough that one failed request can't break max. Five failed ones of 20 are always enough."`
 
 	RequestsExcludeErrors bool `json:"requests_exclude_errors,omitempty" toml:"requests_exclude_errors" doc:"Set it if requests counts only successes, such as completed jobs. The errors are then added to them."`
 

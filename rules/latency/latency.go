@@ -27,8 +27,8 @@ type Options struct {
 	HistogramSelector    string            `json:"histogram" toml:"histogram" doc:"Histogram of durations, classic or native, without _bucket. If you change a native histogram's custom buckets, the counts can move, because Prometheus interpolates."`
 	HistogramUnit        HistogramUnit     `json:"unit,omitempty" toml:"unit" doc:"Unit of the histogram. Default: ms if its name ends in _milliseconds or _ms, otherwise s."`
 	Quantile             float64           `json:"quantile" toml:"quantile" doc:"The quantile that max limits, between 0 and 1."`
-	MaxLatencyAtQuantile quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed value of the quantile, such as 500ms. If no bucket ends there, the next higher one counts. In a native histogram, slow requests are then counted only above max, and not above the last day's quantile. Default: only compare with earlier requests."`
-	MinRequests          int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one slow request can't break the limit (100 for 0.99). Five slow ones of 20 are always enough."`
+	MaxLatencyAtQuantile quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed value of the quantile, such as 500ms. If no bucket ends there, a rollback needs the next higher one to be exceeded, and an estimate in between asks. In a native histogram, slow requests are then counted only above max, and not above the last day's quantile. Default: only compare with earlier requests."`
+	MinRequests          int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: none for a statistical test. For a static threshold, 20, or enough that one slow request can't break the limit (100 for 0.99). Five slow ones of 20 are always enough."`
 }
 
 // NewRuleKind returns the kind of rule "latency".

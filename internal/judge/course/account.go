@@ -18,6 +18,7 @@ type Account struct {
 	Old      Old
 	Control  Control
 	WarmUp   WarmUp
+	AtMax    AtMax
 	// Instances are those of the version, over the same time as Claim.Now.
 	Instances []Instance
 	Load      Load
@@ -53,6 +54,8 @@ type Claim struct {
 	MeanDelay *time.Duration
 	// Slowdown is the most that the median, the mean or the Quantile has grown, as a factor; 0: unknown.
 	Slowdown, Quantile float64
+	// IsMild says that requests take less than a quarter longer, and that the Quantile has grown little more.
+	IsMild bool
 	// IsUnproven is that of its Breach.
 	IsUnproven bool
 	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, and when to act.
@@ -155,6 +158,8 @@ type Old struct {
 	FailsRequests bool
 	// AreGone says that the rule can no longer compare with them. Only texts need that.
 	AreGone bool
+	// IsServing says that they had requests in the last minute.
+	IsServing bool
 	// IsMixedIn says that neither a label nor a start tells their requests from the version's.
 	IsMixedIn bool
 	// IsAlone says that no instance has the version yet.

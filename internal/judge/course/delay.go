@@ -33,6 +33,7 @@ func (v *view) addDelay(c *Account) {
 		usual = recent.sum(v.old)
 	}
 	c.Slowdown = v.findSlowdown(now, usual, c.Quantile)
+	c.IsMild = v.isMild(now, usual, c.Quantile) && v.isMild(v.afterLoneBlip(v.trouble).sum(v.claimed), usual, c.Quantile)
 	claimedEdge := c.Edge
 	if v.kind == picture.MeanDuration { // the rule allows for the mix of routes
 		usual.timed, usual.seconds = 1, float32(v.usual)

@@ -85,6 +85,7 @@ func (v *view) describeOld(c *Account) {
 		c.Old.IsMixedIn = !v.past.labelsTell && !v.fleet.isSplit()
 		return
 	}
+	c.Old.IsServing = v.periods.last(v.minute).sum(old).requests() > 0
 	beside := v.trouble
 	hasServedBefore := v.periods[:v.begin].served(fresh).span() >= v.minute/2
 	if hasServedBefore { // old instances may have ended just before the onset, within its period

@@ -1,24 +1,50 @@
 package course
 
 import (
+	"cmp"
 	"math"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"gonum.org/v1/gonum/mathext"
 )
 
+const middleQuantile, tailQuantile = 0.5, 0.99
+
+// mildTail is how far an estimated quantile grows in a mild slowdown. Within a wide bucket, the estimate can be off by a fifth.
+const mildTail = 1.5
+
 // findSlowdown returns Claim.Slowdown.
 func (v *view) findSlowdown(now, usual tally, quantile float64) (most float64) {
-	const median = 0.5
-	if was := meanDuration(usual); was.Sum > 0 && now.timed > 0 {
-		most = meanDuration(now).Mean() / was.Mean() / (1 + FewDeviations/math.Sqrt(float64(now.timed)))
-	}
-	for _, q := range []float64{median, quantile} {
+	most = findSlowdownOfMean(now, usual)
+	for _, q := range []float64{middleQuantile, quantile} {
 		is, was := v.estimateQuantile(now, q, -FewDeviations), v.estimateQuantile(usual, q, 0)
 		if was > 0 && !math.IsInf(was, 1) {
 			most = max(most, is/was)
 		}
 	}
 	return most
+}
+
+// findSlowdownOfMean allows for chance. It is 0 without a mean.
+func findSlowdownOfMean(now, usual tally) float64 {
+	was := meanDuration(usual)
+	if was.Sum <= 0 || now.timed <= 0 {
+		return 0
+	}
+	return meanDuration(now).Mean() / was.Mean() / (1 + FewDeviations/math.Sqrt(float64(now.timed)))
+}
+
+// isMild returns Claim.IsMild. It goes by the mean, which no edge of a bucket moves.
+func (v *view) isMild(now, usual tally, quantile float64) bool {
+	growthOf := func(q float64) float64 {
+		was := v.estimateQuantile(usual, q, 0)
+		if was == 0 || math.IsInf(was, 1) {
+			return 0
+		}
+		return min(v.estimateQuantile(now, q, -FewDeviations), v.edges[len(v.edges)-1]) / was
+	}
+	bulk := cmp.Or(findSlowdownOfMean(now, usual), growthOf(middleQuantile))
+	return bulk > 0 && bulk < rules.DefaultRegressionMargin.Factor && growthOf(max(quantile, tailQuantile)) < mildTail
 }
 
 // estimateQuantile takes durations for log-normal within a bucket. A straight line would put them far too high in a wide one.

@@ -215,23 +215,25 @@ func (v *view) findBefore(scale Scale) picture.Level {
 	return cmp.Or(stretches...)
 }
 
-// listStretchesBefore returns the latest first. Each but the earliest is clearly with the trouble, or without it.
-func (v *view) listStretchesBefore(scale Scale) (all []picture.Level) {
-	end := v.fleet.Rollout.From
-	if v.fleet.isSplit() {
-		end = v.fleet.firstStartAt
+// listPeriodsBefore returns those that were surely without the version.
+func (b *Book) listPeriodsBefore() periods {
+	end := b.fleet.Rollout.From
+	if b.fleet.isSplit() {
+		end = b.fleet.firstStartAt
 	}
-	if o := v.past.outage; o.HasEnded && end.Before(o.To.Add(time.Minute)) { // whichever version served then, the trouble had stopped
+	if o := b.past.outage; o.HasEnded && end.Before(o.To.Add(time.Minute)) { // whichever version served then, the trouble had stopped
 		end = o.To.Add(time.Minute)
 	}
+	return slices.DeleteFunc(slices.Clone(b.past.before), func(p *period) bool { return !b.past.labelsTell && p.to.After(end) })
+}
+
+// listStretchesBefore returns the latest first. Each but the earliest is clearly with the trouble, or without it.
+func (v *view) listStretchesBefore(scale Scale) (all []picture.Level) {
 	// The last requests of instances that end may fail, and say little.
 	enough := flowOf(v.past.before).Rate() * v.minute.Seconds() / 4
 	var l picture.Level
 	served := 0.0
-	for _, p := range slices.Backward(v.past.before) {
-		if !v.past.labelsTell && p.to.After(end) {
-			continue
-		}
+	for _, p := range slices.Backward(v.listPeriodsBefore()) {
 		l = l.Plus(v.measure(v.claimed(p)))
 		served += p.version.requests()
 		if served >= enough && (scale.Suffers(l) || scale.IsFine(l)) {

@@ -135,15 +135,19 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 		found.seenAt, found.beganAt = t.Rollout.EndedAt, time.Time{}
 	}
 	found.usual, found.usualAtStart = f.Spike(now.share())
-	found.text = describeFailures(now)
+	found.text = t.describeFailures(now)
 	if f.demand.all > 0 {
 		found.text += " Usual: " + quantity.Format(f.UsualShare, quantity.UnitRatio) + "."
 	}
 	return found
 }
 
-func describeFailures(f flow) string {
-	return fmt.Sprintf("%s of all the service's requests fail (%s of %s).", quantity.Format(f.share(), quantity.UnitRatio),
+func (t Terms) describeFailures(f flow) string {
+	symptom := "requests fail"
+	if t.AreRetries {
+		symptom = "attempts are retried"
+	}
+	return fmt.Sprintf("%s of all the service's %s (%s of %s).", quantity.Format(f.share(), quantity.UnitRatio), symptom,
 		quantity.FormatNumber(math.Round(f.failed)), quantity.FormatNumber(math.Round(f.all)))
 }
 

@@ -62,6 +62,8 @@ type Terms struct {
 	// WarmUp and Limit are those that the plan sets, if any. Limit is a share of the requests.
 	WarmUp time.Duration
 	Limit  float64
+	// AreRetries says that the failures are tried again.
+	AreRetries bool
 }
 
 // Failures returns nil unless a quarter more of the requests fail than usual. That may have begun before the deployment.
@@ -72,7 +74,7 @@ func (m *Monitor) Failures(t Terms) *rules.GraveHarm {
 	}
 	ended := t
 	ended.Rollout.EndedAt = t.DeployedAt // find waits for a fix to roll out
-	found := m.rollback.keepIfWorse(m.failures.find(ended, m.scrapeInterval()), m.failures.last(picture.LongestScrape))
+	found := m.rollback.keepIfWorse(m.failures.find(ended, m.scrapeInterval()), m.failures.last(picture.LongestScrape), t)
 	return m.rollback.schedule(found, t, m.at, m.scrapeInterval())
 }
 

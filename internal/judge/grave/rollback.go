@@ -92,13 +92,13 @@ func (r *rollback) isWorse(now flow) bool {
 }
 
 // keepIfWorse leaves out the failures of the bad version itself, which may still be growing.
-func (r *rollback) keepIfWorse(f *finding, now flow) *finding {
+func (r *rollback) keepIfWorse(f *finding, now flow, t Terms) *finding {
 	isOfBadVersion := r.labelsTell && 2*r.ofBad.failed > r.ofAll.failed
 	if f == nil || r.worseAt.IsZero() || !r.isWorse(now) || isOfBadVersion {
 		return nil
 	}
 	f.seenAt, f.beganAt = r.worseAt, time.Time{}
-	f.text = describeFailures(now)
+	f.text = t.describeFailures(now)
 	return f
 }
 

@@ -11,6 +11,9 @@ import (
 // ApplyTo limits a breach, and gives it its cause and its reasoning. It may be called again once more is known of the case.
 func (r Result) ApplyTo(e *rules.Evaluation) {
 	e.Attribution = r.attribute()
+	if r.of.IsOfImage && e.MaxPowerReason != "" { // the findings may be older than the version
+		e.Attribution.Reasons = nil
+	}
 	e.Reasoning = r.explain(e)
 	if len(r.Limits) > 0 && r.Limits[0].Reach < Notify {
 		r.Limits[0].withdraw(e)

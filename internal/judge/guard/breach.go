@@ -2,6 +2,7 @@ package guard
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
@@ -32,7 +33,8 @@ type Claimant interface {
 func (r Result) IsOnlyOfClaim() bool {
 	isOwn := func(l Limit) bool {
 		isForOddRequests := r.of.Demand.isOdd() && l.asks.isAboutUsers()
-		return l.topic == aboutUnfelt || isForOddRequests
+		isForSize := slices.Contains([]topic{aboutUnfelt, aboutMild, aboutNearMax}, l.topic)
+		return isForSize || isForOddRequests || l.guard == alreadyExceeded
 	}
 	return len(r.Limits) > 0 && (r.Limits[0].Reach == Remark || all(r.Limits, isOwn))
 }

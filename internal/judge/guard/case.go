@@ -4,7 +4,11 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
+	"github.com/bakewatch/bakewatch/rules"
 )
+
+// SignOldFindings marks the breach of a scan whose findings the previous version has too.
+const SignOldFindings rules.Sign = "old-findings"
 
 // Case is a claim, and its own measure taken elsewhere. Whatever is zero is unknown, and excuses nothing.
 type Case struct {

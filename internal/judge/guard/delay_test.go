@@ -61,6 +61,7 @@ func TestASlowdownIsHarmIfItCanBeFelt(t *testing.T) {
 		claim := newCase(minute, picture.SlowRequests, 0)
 		claim.Edge = c.edge
 		b.Testify(&claim.Account, "")
+		claim.IsMild = false // a thousand requests can't show that most of these are more
 		var got []guard.Reach
 		for _, l := range guard.Weigh(claim).Limits {
 			got = append(got, l.Reach)

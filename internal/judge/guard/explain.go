@@ -47,6 +47,9 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	if isInDoubt && blame.Cause == rules.CauseThisDeployment {
 		why.Blame = strings.TrimSpace(MayBeCause + " " + strings.Join(blame.Reasons, " "))
 	}
+	if e.Sign == SignOldFindings {
+		why.Blame = "The previous version has these findings too."
+	}
 	return why
 }
 
@@ -56,7 +59,8 @@ func (c *Case) isAboutRequests() bool {
 
 // describeClaim takes the first sentence of a rule's reason, unless the claim is about requests. Those are the figures that the guards weigh.
 func (c *Case) describeClaim(reason string) string {
-	if !c.isAboutRequests() {
+	isEstimate := c.AtMax.IsClaimed && c.AtMax.Standing == course.Estimated
+	if !c.isAboutRequests() || isEstimate {
 		return rules.FirstSentenceWithoutPeriod(reason) + "."
 	}
 	text := fmt.Sprintf("%s, usually %s.", c.describe(c.Now), formatMean(c.Measure, c.Usual))
@@ -77,6 +81,8 @@ func (c *Case) describeHarm() string {
 		return "All users: no instance serves."
 	case c.Start.Served == course.AllServed:
 		return "None yet: the old instances serve all users."
+	case c.Counter.AreRetries && c.Load.Now.Failed > 0:
+		return fmt.Sprintf("%s of %s attempts were retried in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), phrase.Minutes(c.Load.Now.Span))
 	case c.Counter.IsSet() && c.Load.Now.Failed > 0:
 		return fmt.Sprintf("%s of %s %s %s in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), c.Counter.Metric, c.Counter.Verb(), phrase.Minutes(c.Load.Now.Span))
 	case c.Measure == picture.Errors && c.Load.Now.Failed > 0:

@@ -56,6 +56,7 @@ var guards = []Guard{
 	{Name: UnsoundData, doubt: onlyAsk, Proof: "proofs/errors: a counter falls without a restart"},
 	{Name: UnknownVersion, doubt: onlyAsk, Proof: "life/proxy: two unhealthy backends are asked about"},
 	{Name: UnknownMix, doubt: onlyAsk, Proof: "proofs/durations: a slow route is called more, and the histogram has no routes"},
+	{Name: NoProof, doubt: onlyAsk, Proof: "proofs/only-limit: a quiet service stays above it"},
 	{Name: WeakSign, doubt: onlyAsk, Proof: "life/alerts: a new alert asks, and silence keeps"},
 	{Name: UnlistedRule, doubt: onlyAsk, Proof: "life/own-rules: rules that it doesn't list ask, and silence keeps the version"},
 	{Name: AfterBake, doubt: onlyAsk, Proof: "aftermath 10"},
@@ -64,6 +65,11 @@ var guards = []Guard{
 	// Limits: do users suffer?
 	{Name: "unfelt", limit: unfelt, topic: aboutUnfelt, Proof: "release 100315"},
 	{Name: "within the margin", limit: withinMargin, topic: aboutMargin, Proof: "proofs/margin: requests take half as long again"},
+	{Name: "within the limit", limit: withinMax, topic: aboutWithinMax, Proof: "proofs/deciding: errors rise below the limit"},
+	{Name: "near the limit", limit: nearMax, topic: aboutNearMax, Proof: "proofs/deciding: a worse version is above the limit for a moment"},
+	{Name: "estimate", limit: estimatedMax, topic: aboutNearMax, Proof: "proofs/between-buckets: the estimate was as high before"},
+	{Name: "mild slowdown", limit: mildSlowdown, topic: aboutMild, Proof: "proofs/mild: all requests take a sixth longer"},
+	{Name: "only retries", limit: onlyRetries, topic: aboutRetries, Proof: "proofs/celery: retries replace failures"},
 	{Name: mayBeScanner, limit: extraRequests, topic: aboutOddRequests, Proof: "life/guards-of-place: a scanner adds failures for an hour"},
 	{Name: "only probes", limit: onlyProbes, topic: aboutOddRequests, Proof: "release 100021"},
 	{Name: "one tenant", limit: oneTenant, topic: aboutOddRequests, Proof: "proofs/tenants: a small tenant fails all its requests"},
@@ -79,6 +85,7 @@ var guards = []Guard{
 
 	// Limits: is something else to blame?
 	{Name: "began before", limit: beganBefore, topic: aboutBefore, Proof: "release 100851"},
+	{Name: alreadyExceeded, limit: exceededBefore, topic: aboutBefore, Proof: "proofs/only-limit: a fix halves the errors"},
 	{Name: "old instances", limit: oldInstances, topic: aboutOldInstances, Proof: "release 100169"},
 	{Name: "control suffers", limit: controlSuffers, topic: aboutControl, Proof: "control/stories: an outage stays"},
 	{Name: "cohorts differ", limit: cohortsDiffer, topic: aboutOldInstances, Proof: "release 101377"},

@@ -80,6 +80,17 @@ var situations = map[string]situation{
 	"less than worse_by": {"within the margin", Remark, everyMeasure, func(c *Case, fits bool) {
 		c.LeastSlowdown, c.Slowdown = 2, pick(fits, 1.5, 2.5)
 	}},
+	"below max":         {"within the limit", Remark, everyMeasure, func(c *Case, fits bool) { c.AtMax.Standing = pick(fits, course.Kept, course.Exceeded) }},
+	"briefly above max": {"near the limit", Watch, everyMeasure, func(c *Case, fits bool) { c.AtMax.Standing = pick(fits, course.Unsure, course.Exceeded) }},
+	"between two edges": {"near the limit", Ask, everyMeasure, func(c *Case, fits bool) { c.AtMax.Standing = pick(fits, course.Estimated, course.Exceeded) }},
+	"a target above max": {"before", Notify, everyMeasure, func(c *Case, fits bool) {
+		c.AtMax = course.AtMax{Max: course.Max{Share: 0.05}, IsClaimed: true, Target: c.Now, Rank: pick(fits, course.Even, course.Worse)}
+	}},
+	"a sixth slower": {"mild", Ask, everyMeasure, func(c *Case, fits bool) { c.IsMild = fits }},
+	"added retries": {"retries", Ask, everyMeasure, func(c *Case, fits bool) {
+		c.Counter.AreRetries = true
+		c.Load.Before, c.Load.Now = course.Flow{Requests: 8000, Span: time.Minute}, course.Flow{Requests: pick(fits, 10000.0, 8000), Failed: 2000, Span: time.Minute}
+	}},
 	"a scanner": {"odd requests", Ask, []picture.Measure{picture.Errors}, func(c *Case, fits bool) {
 		c.Load.IsOffKnownRoutes = true
 		c.Load.Before, c.Load.AtOnset = course.Flow{Requests: 8000, Failed: 0, Span: time.Minute}, course.Flow{Requests: pick(fits, 10000.0, 8000), Failed: 2000, Span: time.Minute}
@@ -212,7 +223,7 @@ func (s situation) requireLimit(t *testing.T, m picture.Measure, fits bool) {
 
 func TestAWrittenLimitKeepsItsPowerAndItsTiming(t *testing.T) {
 	t.Parallel()
-	answered := []string{"unfelt", "odd requests", "occasional restart", "ordinary", "start", "fading", "late", "ended"}
+	answered := []string{"unfelt", "odd requests", "occasional restart", "ordinary", "start", "fading", "late", "ended", "mild", "retries"}
 	for name, s := range situations {
 		c := plainlyBad(s.measures[0])
 		c.IsWritten = true

@@ -3,6 +3,7 @@ package guard
 import (
 	"math"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -38,6 +39,32 @@ func withinMargin(c *Case) *Limit {
 		return nil
 	}
 	return limit(Remark, "Requests take about %.2g times as long, and worse_by allows %gx.", c.Slowdown, c.LeastSlowdown)
+}
+
+// mildSlowdown finds one that is less than the default of worse_by. It only asks, because a thin tail can hide in it.
+func mildSlowdown(c *Case) *Limit {
+	isOldFaster := c.AreOldFine() && c.Old.IsServing
+	if !c.IsMild || isOldFaster || c.Control.Result == control.Fine {
+		return nil
+	}
+	return limit(Ask, "Most requests take less than a quarter longer, and no faster old version is running to compare with.")
+}
+
+// onlyRetries finds attempts that are repeated, while about as many succeed as before. A release may have added those retries.
+func onlyRetries(c *Case) *Limit {
+	if !c.Counter.AreRetries {
+		return nil
+	}
+	successesOf := func(f course.Flow, failing float64) course.Flow {
+		return course.Flow{Requests: f.Requests*(1-failing) - f.Failed, Span: f.Span}
+	}
+	before, now := successesOf(c.Load.Before, c.Loss.UsualFinalFailures), successesOf(c.Load.Now, c.Loss.FinalFailures)
+	lost := before.Rate() - now.Rate()
+	isClear := now.Requests < course.EnoughRequests || roseClearly(now, before)
+	if isClear && lost > course.TroubledShare*before.Rate() && c.Load.Now.FailureRate() >= nearlyAsMuch*lost {
+		return nil
+	}
+	return limit(Ask, "A retry is no failure yet, and nothing shows that successes are lost.")
 }
 
 // extraRequests finds failures that come on top of as many good answers as ever, such as a scanner's. It compares the minutes

@@ -36,6 +36,8 @@ type Loss struct {
 	IsSeenByProbe bool
 	// IsOfCallers says that the trouble is that of services which call this one.
 	IsOfCallers bool
+	// FinalFailures is the share of attempts that fail for good, for a claim about retries.
+	FinalFailures, UsualFinalFailures float64
 }
 
 // Restarts is about a claim of Crashes.

@@ -33,6 +33,7 @@ const (
 	UnsoundData    Name = "unsound data"    // counts are late, missing or wrong
 	UnknownVersion Name = "unknown version" // what fails may belong to another version or service
 	UnknownMix     Name = "unknown mix"     // slow routes may only be called more
+	NoProof        Name = "no proof"        // the value has stayed above a written limit, which chance could do too
 	WeakSign       Name = "weak sign"       // it has harmless causes too
 	UnlistedRule   Name = "unlisted rule"   // Bakewatch has added it to the plan's own
 	AfterBake      Name = "after the bake"  // a watch that ran in time would have been over

@@ -18,6 +18,9 @@ var (
 	aboutRestart       = topic{"occasional restart", ofHarm}
 	aboutNoLoss        = topic{"no loss", ofLoss}
 	aboutMargin        = topic{"within the margin", ofLoss}
+	aboutWithinMax     = topic{"within the limit", ofLoss}
+	aboutMild          = topic{"mild", ofHarm}
+	aboutRetries       = topic{"retries", ofHarm}
 	aboutBefore        = topic{"before", ofPlace}
 	aboutOldInstances  = topic{"old instances", ofPlace}
 	aboutControl       = topic{"control", ofPlace}
@@ -31,6 +34,7 @@ var (
 	aboutFading        = topic{"fading", ofTime}
 	aboutLate          = topic{"late", ofTime}
 	aboutEnded         = topic{"ended", ofTime}
+	aboutNearMax       = topic{"near the limit", ofDoubt}
 	aboutUndecided     = topic{"undecided", ofDoubt}
 )
 

@@ -108,6 +108,28 @@ func (b Buckets) EdgeFrom(seconds float64) (edge float64) {
 	return edge
 }
 
+// Around returns the bucket that holds a time, as all layouts have it. Both its ends are that time if it is an edge, or beyond the last.
+func (b Buckets) Around(seconds float64) Bound {
+	around := Bound{High: b.EdgeFrom(seconds)}
+	if around.High <= seconds {
+		return Bound{seconds, seconds}
+	}
+	for _, edge := range b.Edges() {
+		if edge < seconds {
+			around.Low = edge
+		}
+	}
+	return around
+}
+
+// Interpolate estimates how many requests took longer than a time within the bucket, as Prometheus does. It takes the counts above both ends.
+func (b Bound) Interpolate(seconds, aboveLow, aboveHigh float64) float64 {
+	if b.High <= b.Low {
+		return aboveHigh
+	}
+	return aboveHigh + (aboveLow-aboveHigh)*(b.High-seconds)/(b.High-b.Low)
+}
+
 // Edges returns those that all layouts have, in ascending order.
 func (b Buckets) Edges() (edges []float64) {
 	isOpenEnded := false

@@ -10,6 +10,8 @@ type OwnCounter struct {
 	Metric, Rule string
 	// MayBeRequests says that it stands for them if their own counter has no series, as in a worker.
 	MayBeRequests bool
+	// AreRetries says that the requests are the service's, and that the bad ones are tried again.
+	AreRetries bool
 }
 
 // IsSet is false for the service's requests.
@@ -17,7 +19,10 @@ func (c OwnCounter) IsSet() bool { return c.Metric != "" }
 
 // Nouns returns what all events are called, and the bad ones.
 func (c OwnCounter) Nouns() (all, bad string) {
-	if !c.IsSet() {
+	switch {
+	case c.AreRetries:
+		return "attempts", "retries"
+	case !c.IsSet():
 		return "requests", "errors"
 	}
 	return c.Metric, strconv.Quote(c.Rule)
@@ -25,7 +30,10 @@ func (c OwnCounter) Nouns() (all, bad string) {
 
 // Verb says what the bad events do.
 func (c OwnCounter) Verb() string {
-	if !c.IsSet() {
+	switch {
+	case c.AreRetries:
+		return "are retried"
+	case !c.IsSet():
 		return "fail"
 	}
 	return "count as " + strconv.Quote(c.Rule)

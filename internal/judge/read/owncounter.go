@@ -61,8 +61,14 @@ func FindServiceRequests(plan rules.Plan) string {
 	return ""
 }
 
+// RetriesRuleName is that of the rule that a preset's counter of retries adds.
+const RetriesRuleName = "retries"
+
 // FindOwnCounter is zero unless the rule is an error rate of something else than serviceRequests.
 func FindOwnCounter(spec rules.RuleSpec, serviceRequests string) picture.OwnCounter {
+	if spec.Origin == rules.OriginExceptions && spec.Name == RetriesRuleName {
+		return picture.OwnCounter{AreRetries: true}
+	}
 	if spec.Kind != errorRateKind || isDefaultErrorRule(spec) {
 		return picture.OwnCounter{}
 	}
