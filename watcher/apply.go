@@ -224,6 +224,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	serving.TopicCannotYet:            func(w *Watch, _ Entry) { w.wasRangeNoted = true },
 	NoteTopicColdStart:                func(w *Watch, _ Entry) { w.wasColdStartNoted = true },
 	controlduty.Barred:                func(w *Watch, e Entry) { w.ControlObstacle = e.Text },
+	noteTopicWithinMax:                applyWithinMaxNote,
 	NoteTopicTask:                     applyTaskNote,
 	NoteTopicOwnSigns:                 applyOwnSignsNote,
 	callers.Topic:                     applyCallersNote,

@@ -212,6 +212,7 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 	if len(evaluations) == 0 {
 		unjudged = "No rule was evaluated yet."
 	}
+	var oldFindings string
 	for _, e := range evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); spec.EnforcementMode == rules.ModeShadow || e.Sign == rules.SignNotJudged {
 			continue
@@ -219,7 +220,9 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 		switch e.Verdict {
 		case rules.VerdictHealthy:
 		case rules.VerdictBreached:
-			if breached == "" {
+			if e.Sign == guard.SignOldFindings {
+				oldFindings = cmp.Or(oldFindings, e.Summarize())
+			} else if breached == "" {
 				breached = e.Summarize()
 			}
 		case rules.VerdictInconclusive, rules.VerdictLowTraffic, rules.VerdictNoData, rules.VerdictBlind:
@@ -228,7 +231,7 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 			}
 		}
 	}
-	return breached, cmp.Or(w.describeHold(evaluations), unjudged)
+	return cmp.Or(breached, oldFindings), cmp.Or(w.describeHold(evaluations), unjudged)
 }
 
 // newMissingDataOrSlowRolloutEntry notes missing data and slow rollouts. Every watch loses Prometheus at the same time, so

@@ -111,6 +111,7 @@ type Watch struct {
 
 	ruleOfGraveHarm       string // empty: none is noted
 	rulesNotedForTasks    []string
+	rulesNotedWithinMax   []string
 	wasColdStartNoted     bool
 	rulesNotedWithoutData []string
 	isUnreadyNoteDue      bool

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -52,7 +53,24 @@ func newsOf(w *Watch, e Entry) attention.News {
 	case e.endsOwnOrSupersededWatch() && w.Question != nil: // whoever has replaced or cancelled it is at work
 		n.Kind, n.HarmGoesOn = attention.End, false
 	}
+	isAboutRuling := slices.Contains([]attention.Kind{attention.Ruling, attention.Reminder, attention.End}, n.Kind) || e.NoteTopic == NoteTopicQuestionUnanswered
+	if isAboutRuling && isAllInherited(r) {
+		n.Inherited = strings.Join(r.BreachedRuleNames, ", ")
+	}
 	return n
+}
+
+func isAllInherited(r *authority.Ruling) bool {
+	isOwn := func(rule string) bool {
+		e := evaluationOfRule(rule, r.Evaluations)
+		return e.Sign != guard.SignOldFindings && !isOfOldLimit(e)
+	}
+	return !slices.ContainsFunc(r.BreachedRuleNames, isOwn)
+}
+
+// isOfOldLimit is true for a breach of a written limit that the version is no cause of.
+func isOfOldLimit(e rules.Evaluation) bool {
+	return e.Limit != nil && e.Attribution.Cause == rules.CauseAffectsAllVersions
 }
 
 // isAboutFindings is false if the previous version is no better.
@@ -160,13 +178,19 @@ func findPageToLeave(w *Watch) attention.LeftPage {
 	if !isKnown || level.lowerIsWorse || w.told.DeliveredAt.IsZero() {
 		return attention.LeftPage{}
 	}
-	return attention.LeftPage{Watch: w.Seq, At: w.told.DeliveredAt, Rule: w.Ruling.DecidingRuleName, Level: level.value}
+	return attention.LeftPage{
+		Watch: w.Seq, At: w.told.DeliveredAt, Rule: w.Ruling.DecidingRuleName, Level: level.value, IsOfOldLimit: isOfOldLimit(w.Ruling.DecidingEvaluation()),
+	}
 }
 
 func findLeftTrouble(l Ledger, now time.Time) attention.LeftPage {
 	word := l.findLastWord(l.predecessor())
 	p := word.watch
-	if word.Record == nil || word.Record.Harm == "" || !l.DidWatchEndBadly(p) || now.Sub(p.Page.At) > incidentMemory {
+	if word.Record == nil || !l.DidWatchEndBadly(p) {
+		return attention.LeftPage{}
+	}
+	isRecentHarm := word.Record.Harm != "" && now.Sub(p.Page.At) <= incidentMemory
+	if !isRecentHarm && !p.Page.IsOfOldLimit {
 		return attention.LeftPage{}
 	}
 	return p.Page

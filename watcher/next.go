@@ -119,6 +119,7 @@ var informationForPeople = []transition{
 	Lane.newTrafficNote,
 	Lane.newSignNote,
 	Lane.newTaskNote,
+	newWithinMaxNote,
 	Lane.newOwnSignsNote,
 	newCallersNote,
 	newEarlierTotalsNote,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -18,7 +19,7 @@ const ManualRequestRuleName = "by hand"
 //	power = min(the first authority that matches, every power limit)
 //
 // The rule with the most power decides; among equals, the first in the plan. The other
-// rules are reported but never lower its power.
+// rules are reported but never lower its power. Only a scan's old findings give way to a rule with less.
 func DecideRulingOnBreaches(c RulingInput) Ruling {
 	ruling := decideRulingNow(c)
 	if ruling.DecidingRuleName != "" && ruling.Power < rules.PowerAuto {
@@ -36,8 +37,7 @@ func decideRulingNow(c RulingInput) Ruling {
 	deciding := 0
 	for i, t := range findRulingTriggers(c) {
 		rulings = append(rulings, decideRulingForRule(c, t.evaluation, t.ruleSpec))
-		isTie := rulings[i].Power == rulings[deciding].Power
-		if rulings[i].Power > rulings[deciding].Power || isTie && t.takesPageOf(rulings[deciding]) {
+		if t.takesOver(rulings[i], rulings[deciding], c.Plan) {
 			deciding = i
 		}
 	}
@@ -60,6 +60,27 @@ func decideRulingNow(c RulingInput) Ruling {
 type rulingTrigger struct {
 	evaluation rules.Evaluation
 	ruleSpec   rules.RuleSpec
+}
+
+// takesOver reports whether the trigger's own ruling decides instead of an earlier rule's.
+func (t rulingTrigger) takesOver(own, other Ruling, plan rules.Plan) bool {
+	switch {
+	case own.yieldsTo(other, plan):
+		return false
+	case other.yieldsTo(own, plan):
+		return true
+	case own.Power != other.Power:
+		return own.Power > other.Power
+	}
+	return t.takesPageOf(other)
+}
+
+// yieldsTo is true for findings that a rollback would keep, beside trouble that users have.
+func (r Ruling) yieldsTo(other Ruling, plan rules.Plan) bool {
+	spec, _ := plan.FindRule(other.DecidingRuleName)
+	isOfUsers := spec.WatchesLife() || spec.Kind == "error-rate" || spec.Kind == "latency"
+	isHeard := other.Power >= r.Power || isOfUsers && other.Power > rules.PowerNone && !other.IsForMissingData
+	return r.DecidingEvaluation().Sign == guard.SignOldFindings && other.DecidingEvaluation().Sign != guard.SignOldFindings && isHeard
 }
 
 // takesPageOf keeps an outage that excuses another breach from hiding a scan's new findings. A major outage is still more urgent.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -63,6 +64,8 @@ func evidenceLimitReason(evaluation rules.Evaluation) string {
 		return cmp.Or(evaluation.MaxPowerReason, "A rollback that a person requests needs the agreement of others.")
 	case evaluation.MaxPowerReason != "":
 		return evaluation.MaxPowerReason
+	case evaluation.Sign == guard.SignAboveMax:
+		return "A rollback without people needs proof that this is no chance."
 	case evaluation.SequentialTest != nil && !hasControl:
 		return "No other version has enough traffic to compare with now, so more evidence is needed."
 	case !evaluation.AutoRollbackExpectedAt.IsZero():

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -63,6 +64,13 @@ func (o *Options) askIfNoBetter(e *rules.Evaluation, now, before rules.ScanFindi
 	if added == 0 || o.isWorse(before, now) {
 		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has the same findings or worse, so a rollback may not help."
 	}
+	if added == 0 {
+		e.Sign = guard.SignOldFindings
+	}
+}
+
+func askWithoutOldScan(e *rules.Evaluation) {
+	e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has no scan, so all findings count, and it may have them too."
 }
 
 // isWorse reports whether a has a finding at least as severe for each of b, and a further or a graver one besides.

@@ -22,6 +22,8 @@ type exportedRule struct {
 	scanned  *promql.Selector // nil: a scan may have any age
 	name     string
 	source   string
+
+	asksWithoutOldScan bool
 }
 
 // NewEvidence implements rules.Rule.
@@ -51,6 +53,8 @@ type answers map[subject]rules.QueryResult
 type scans struct {
 	image       image
 	now, before scan
+	// countsNew is new_only, unless the plan has all findings count for want of the previous scan.
+	countsNew bool
 }
 
 type scan struct {
@@ -70,7 +74,11 @@ func (x exportedEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.Q
 		err = rules.NewQueryError(rules.QueryResultEmpty, "there is no scan of %s in this version. If that image is gone, remove it from findings", joinFew(s.now.unscanned))
 	}
 	e := x.tracker.Add(at, observed, err)
-	if e.Verdict == rules.VerdictBreached && !x.verifiesRollback {
+	if e.Verdict == rules.VerdictBreached && x.verifiesRollback {
+		e.Verdict, e.Sign, e.MeasuredValue = rules.VerdictLowTraffic, rules.SignNotJudged, nil
+		e.Reason = "The target's own findings say nothing about the rollback."
+	}
+	if e.Verdict == rules.VerdictBreached {
 		o.describeBreach(&e, s)
 	}
 	o.objectToControl(&e, s.now.counts.list(), s.before.counts.list())
@@ -96,7 +104,9 @@ func (x exportedEvidence) read(got []rules.QueryResult) (s scans, err error) {
 	listed := listNamedImages(x.rule.findings)
 	s.now.unscanned = s.now.counts.listUnscanned(s.before.counts, listed)
 	s.before.unscanned = s.before.counts.listUnscanned(s.now.counts, listed)
-	if o.CountNewFindingsOnly {
+	lacksOldScan := s.before.err != nil && rules.VerdictForError(s.before.err) == rules.VerdictNoData
+	s.countsNew = o.CountNewFindingsOnly && !(x.rule.asksWithoutOldScan && lacksOldScan)
+	if s.countsNew {
 		return s, cmp.Or(s.now.err, s.before.err)
 	}
 	return s, s.now.err
@@ -110,7 +120,7 @@ func (r exportedRule) sortAnswers(d rules.Deployment, got []rules.QueryResult) (
 	now, before = answers{}, answers{}
 	for i, q := range questions {
 		switch {
-		case got[i].Err != nil && r.needs(q):
+		case got[i].Err != nil && !r.canDoWithout(q):
 			return nil, nil, got[i].Err
 		case q.isOfPrevious:
 			before[q.asks] = got[i]
@@ -150,7 +160,7 @@ func (o *Options) rejectOutdatedScan(ages []rules.Sample, whose string) error {
 
 func (o *Options) observe(s scans) threshold.Observation {
 	total := o.countBeyond(s.now.counts, nil)
-	if !o.CountNewFindingsOnly {
+	if !s.countsNew {
 		return threshold.Observation{Value: total, BadEvents: total}
 	}
 	_, added := o.findWorsened(change{s.now.counts, s.before.counts})
@@ -182,7 +192,10 @@ func (o *Options) describeBreach(e *rules.Evaluation, s scans) {
 	default:
 		e.Reason += cmp.Or(o.nameFindings("IDs", now, nil), o.nameFindings("IDs", s.now.ids.list(), nil))
 	}
-	if o.CountNewFindingsOnly && len(s.before.unscanned) > 0 {
+	if o.CountNewFindingsOnly && !s.countsNew {
+		askWithoutOldScan(e)
+	}
+	if s.countsNew && len(s.before.unscanned) > 0 {
 		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has no scan of "+joinFew(s.before.unscanned)+", so its findings may be old."
 	}
 	if s.image.isGuess {

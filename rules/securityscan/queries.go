@@ -78,11 +78,16 @@ func (r exportedRule) needs(q question) bool {
 	return q.asks != ofIDs && (!q.isOfPrevious || r.options.CountNewFindingsOnly)
 }
 
+// canDoWithout is also true for the scan of a previous version that may not exist.
+func (r exportedRule) canDoWithout(q question) bool {
+	return !r.needs(q) || q.isOfPrevious && r.asksWithoutOldScan
+}
+
 // Queries implements rules.Rule.
 func (r exportedRule) Queries(d rules.Deployment) (queries []rules.Query) {
 	for _, q := range r.listQuestions(d) {
 		query := promql.SeriesScope{}.BuildQueriesFromTemplates(r.source, d, r.writeQuery(q, d))[0]
-		query.IsOptional = !r.needs(q)
+		query.IsOptional = r.canDoWithout(q)
 		queries = append(queries, query)
 	}
 	return queries

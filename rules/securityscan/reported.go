@@ -30,10 +30,29 @@ func (o *Options) checkReportedOptions() error {
 
 // newReportedRule also reads scans from before the deployment, because they are about the same image.
 func (o *Options) newReportedRule(settings rules.RuleSettings) rules.Rule {
+	judge := o.judgeReport
+	if settings.AsksWithoutOldScan {
+		judge = o.judgeReportOrAllFindings
+	}
 	return check.Rule{
-		Settings: settings, Judge: o.judgeReport, Missing: "No scan of this version was reported.",
+		Settings: settings, Judge: judge, Missing: "No scan of this version was reported.",
 		Reads: func(r rules.Report) bool { return r.Kind == rules.TestSecurity },
 	}
+}
+
+// judgeReportOrAllFindings counts them all if it can't tell which are new.
+func (o *Options) judgeReportOrAllFindings(r rules.Report, previous []rules.Report, at time.Time) rules.Evaluation {
+	e := o.judgeReport(r, previous, at)
+	if e.Verdict != rules.VerdictNoData {
+		return e
+	}
+	all := *o
+	all.CountNewFindingsOnly = false
+	e = all.judgeReport(r, previous, at)
+	if e.Verdict == rules.VerdictBreached && e.MaxPowerReason == "" {
+		askWithoutOldScan(&e)
+	}
+	return e
 }
 
 func (o *Options) judgeReport(r rules.Report, previous []rules.Report, at time.Time) rules.Evaluation {

@@ -262,13 +262,13 @@ func TestThePreviousScanMustBeRecent(t *testing.T) {
 	}
 }
 
-func TestNewFindingsOnlyCountForANewVersion(t *testing.T) {
+func TestFindingsOfTheTargetHoldNoRecoveryBack(t *testing.T) {
 	for name, test := range map[string]struct {
 		newOnly bool
 		want    rules.Verdict
 	}{
 		"new_only":     {true, rules.VerdictLowTraffic},
-		"all findings": {false, rules.VerdictBreached},
+		"all findings": {false, rules.VerdictLowTraffic},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server, o := promtest.NewInProcessServer(t), newOptions(t)

@@ -233,11 +233,17 @@ func TestEvaluationIntervalsAgreeWithinOneLongEvaluation(t *testing.T) {
 	})
 }
 
+// Only a single spike is forgiven.
 func TestVersionWithManyTimesTheUsualErrorsNeverPasses(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
-		for range 1 + d.random.IntN(4) { // of five seconds, each soon forgotten
-			burst := &d.bakeRows[d.random.IntN(len(d.bakeRows))]
-			burst.Bad = burst.Total
+		const warmUp, pause = 6 * propertyTestRowsPerMinute, 2 * propertyTestRowsPerMinute
+		first := warmUp + d.random.IntN(len(d.bakeRows)-warmUp-pause)
+		bursts := []int{first, first + pause + d.random.IntN(len(d.bakeRows)-first-pause)} // of five seconds, each soon forgotten
+		for range d.random.IntN(3) {
+			bursts = append(bursts, d.random.IntN(len(d.bakeRows)))
+		}
+		for _, row := range bursts {
+			d.bakeRows[row].Bad = d.bakeRows[row].Total
 		}
 		sum := func(rows []EventCounts) (sum EventCounts) {
 			for _, row := range rows {

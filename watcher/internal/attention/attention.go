@@ -48,6 +48,8 @@ type News struct {
 	MissesWork bool
 	// HasFindings says that it is about a scan. Those stay when the trouble of an earlier page is over.
 	HasFindings bool
+	// Inherited names its rules if a rollback would keep all their trouble: old findings, or an exceeded limit. One page tells that.
+	Inherited string
 	// RollbackAt is when Bakewatch rolls back by itself; zero: that isn't known. MayRollBack says that it still could.
 	RollbackAt  time.Time
 	MayRollBack bool
@@ -64,6 +66,8 @@ type Told struct {
 	DeliveredAt time.Time
 	MissesWork  bool
 	HasFindings bool
+	// Inherited outlasts the incident.
+	Inherited string
 
 	Question            string
 	QuestionPageSeq     uint64
@@ -84,6 +88,8 @@ type LeftPage struct {
 	At    time.Time `json:"at"`
 	Rule  string    `json:"rule"`
 	Level float64   `json:"level"`
+	// IsOfOldLimit says that the rule's limit was exceeded before that release too.
+	IsOfOldLimit bool `json:"old_limit,omitempty"`
 }
 
 // Route is where news goes. Chat gets all of it.
@@ -99,6 +105,8 @@ const (
 // Decide says who is told.
 func Decide(n News, told Told) Route {
 	switch {
+	case told.hasInherited(n):
+		return Chat
 	case n.IsOver && n.HasChat && !n.ChangesTask:
 		return Chat
 	case n.Kind == Other, n.Kind == Settled, n.Kind == Reminder, n.Kind == GraveHarm, !n.HasChat:
@@ -114,6 +122,8 @@ func Decide(n News, told Told) Route {
 	}
 	return Page
 }
+
+func (t Told) hasInherited(n News) bool { return n.Inherited != "" && n.Inherited == t.Inherited }
 
 func (t Told) standsFor(n News) bool {
 	if n.HasFindings && !t.HasFindings {
@@ -148,6 +158,8 @@ func (t Told) After(n News, route Route) Told {
 		t.IsHeldForTrouble = false
 	}
 	switch {
+	case t.hasInherited(n):
+		return t
 	case n.IsOver && route == Chat && (n.Kind != Ruling || n.NeedsPerson && !t.standsFor(n)):
 		t.HeldUntil, t.IsHeldForTrouble = n.At, true
 		if n.Kind == Other { // people haven't heard that their question has ended
@@ -156,7 +168,7 @@ func (t Told) After(n News, route Route) Told {
 	case n.Kind == Other:
 		return t
 	case n.Kind == Settled:
-		return Told{}
+		return Told{Inherited: t.Inherited}
 	case route == Page:
 		t = t.afterPage(n)
 	case route == Chat && n.Kind == Ruling && n.NeedsPerson && !n.IsOver && !n.isImminent(): // it waits for the vote of whoever has asked
@@ -177,7 +189,7 @@ func (t Told) After(n News, route Route) Told {
 
 func (t Told) afterPage(n News) Told {
 	t.PageSeq, t.MissesWork = n.Seq, t.MissesWork || n.MissesWork
-	t.HasFindings = t.HasFindings || n.HasFindings
+	t.HasFindings, t.Inherited = t.HasFindings || n.HasFindings, cmp.Or(n.Inherited, t.Inherited)
 	t.ExpectsRollback, t.PromisedAt = !n.RollbackAt.IsZero(), n.RollbackAt
 	if n.Kind != GraveHarm { // that shows no question, so a held one is still owed
 		t.HeldUntil = time.Time{}
@@ -200,7 +212,8 @@ func (t Told) AfterDelivery(seq uint64, at time.Time) Told {
 // AfterFailure forgets a page that a pager has given up on, so that the next news pages again. Another pager may have its promise.
 func (t Told) AfterFailure(seq uint64) Told {
 	if seq == t.PageSeq {
-		t.PageSeq, t.MissesWork, t.HasFindings = 0, false, false
+		t.PageSeq, t.MissesWork = 0, false
+		t.HasFindings, t.Inherited = false, ""
 	}
 	if seq == t.QuestionPageSeq {
 		t.Question, t.IsQuestionDelivered = "", false

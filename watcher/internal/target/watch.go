@@ -94,7 +94,7 @@ func (w Watch) weigh(spec rules.RuleSpec, e rules.Evaluation) finding {
 		return nothing
 	case guard.HasEnded(e.Reasoning) && !e.Reasoning.ComesBack:
 		return nothing
-	case guard.HasOtherCause(e.Reasoning), isInherited && !w.FollowsHarm:
+	case guard.HasOtherCause(e.Reasoning), e.Sign == guard.SignOldFindings, isInherited && !w.FollowsHarm:
 		return otherCause
 	case e.Verdict != rules.VerdictBreached:
 		return w.weighUnproven(spec, e)

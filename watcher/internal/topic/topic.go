@@ -70,6 +70,7 @@ var rows = map[string]Row{
 	"cold-start":       {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"cannot-judge":     {Level: actions.LevelWarning, To: chat},
 	"task":             {Level: actions.LevelWarning, To: chat, HasFigures: true},
+	"within-limit":     {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"callers":          {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"own-signs":        {HasOwnMessage: true},
 	"clock-set":        {Level: actions.LevelWarning, To: chat},
