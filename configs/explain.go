@@ -270,6 +270,9 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 		if s.EvaluationMethod != "" && traits.MinEventsOptionName != "" {
 			options[traits.MinEventsOptionName] = traits.MinEvents
 		}
+		if s.MaxMinRequests > 0 {
+			options[traits.MinEventsOptionName] = s.MaxMinRequests
+		}
 		for _, key := range slices.Sorted(maps.Keys(options)) {
 			e.writeLine("    %s = %s", key, formatOptionValue(options[key]))
 		}

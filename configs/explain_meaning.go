@@ -38,12 +38,18 @@ func hasMax(s rules.RuleSpec) bool {
 	return json.Unmarshal(s.Options, &options) == nil && !options.Max.IsZero()
 }
 
+func isMaxSoleTrigger(s rules.RuleSpec) bool {
+	return s.MaxDecides && s.RegressionMargin.IsZero() && s.RequiredImprovement.IsZero()
+}
+
 func comparesWithNothing(s rules.RuleSpec) bool {
 	return s.ControlGroups != nil && len(s.ControlGroups) == 0
 }
 
 func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lines []string) {
 	switch {
+	case s.AsksWithoutOldScan:
+		return []string{"The latest scan counts, and no window. If the previous version has no scan, all findings count, and people must agree."}
 	case s.Kind == "security-scan":
 		return []string{"The latest scan counts, and no window. If the previous version has the same findings or worse, people must agree."}
 	case s.Kind == guard.KindBlackbox:
@@ -54,6 +60,8 @@ func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lin
 		return []string{"Its current value counts, and no window."}
 	case s.EvaluationMethod != "":
 		return []string{"It needs no proof, so chance or an outage that lasts long enough breaches it too."}
+	case s.MaxDecides:
+		lines = []string{fmt.Sprintf("max is broken only while the last %s have too many bad requests for a whole window.", s.Window)}
 	case s.IsLimitOverWindow:
 		lines = []string{fmt.Sprintf("max is broken only while the value over the last %s is above it, or over the version's age if that is less.", s.Window)}
 	default:
@@ -61,6 +69,9 @@ func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lin
 	}
 	if comparesWithNothing(s) {
 		return append(lines, "Only the limit counts, so a version within it passes, however much worse it is.")
+	}
+	if isMaxSoleTrigger(s) {
+		return append(lines, "A version below max passes. If it is proven worse, chat is told. To act on that too, set worse_by.")
 	}
 	if hasMax(s) {
 		return append(lines, "A version below max is breached too if it is proven worse. To let only max count, set compare_to = [].")
@@ -80,7 +91,7 @@ func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
 		return []string{skip("With for")}
 	case s.WatchesLife(), s.IsSideRule():
 		return nil
-	case !judgesRequestsByTest(s), comparesWithNothing(s):
+	case !judgesRequestsByTest(s), comparesWithNothing(s), isMaxSoleTrigger(s):
 		return []string{skip("At a breach")}
 	case !s.RequiredImprovement.IsZero():
 		return []string{skip("With better_by")}
@@ -102,8 +113,18 @@ func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
 	return lines
 }
 
-// describePowerLeft is about a proven breach that the deployment has caused.
+// powerLeft is about a proven breach that the deployment has caused. Its texts go on a sentence.
+type powerLeft struct {
+	most               rules.Power
+	reason, exceptions string
+}
+
 func describePowerLeft(p rules.Plan, s rules.RuleSpec) string {
+	left := findPowerLeft(p, s)
+	return cmp.Or(allowedActionTextByPower[left.most], "Bakewatch rolls back by itself") + left.reason + left.exceptions
+}
+
+func findPowerLeft(p rules.Plan, s rules.RuleSpec) powerLeft {
 	most, varies := findMostGranted(p, s)
 	reason := ""
 	lower := func(to rules.Power, why string) {
@@ -135,9 +156,9 @@ func describePowerLeft(p rules.Plan, s rules.RuleSpec) string {
 		}
 	}
 	if varies && reason == "" {
-		reason = ", where the authority above allows that"
+		reason = ", where the authority allows that"
 	}
-	return cmp.Or(allowedActionTextByPower[most], "Bakewatch rolls back by itself") + reason + exceptions
+	return powerLeft{most, reason, exceptions}
 }
 
 // findMostGranted also reports whether other deployments, or other times, get less.

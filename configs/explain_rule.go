@@ -48,12 +48,8 @@ func describeBreachCondition(selected rules.SeriesSelection, s rules.RuleSpec, n
 // describeBreachProofCondition completes the sentence "The new version is proven …".
 func describeBreachProofCondition(selected rules.SeriesSelection, s rules.RuleSpec, n rules.EvaluationTraits) string {
 	var proven []string
-	if controls := describeComparisonTargets(selected, s); len(controls) > 0 {
-		change := cmp.Or(s.RegressionMargin, rules.DefaultRegressionMargin).String() + " worse "
-		if !s.RequiredImprovement.IsZero() {
-			change = "not to be " + s.RequiredImprovement.String() + " better "
-		}
-		proven = append(proven, change+rules.JoinAnd(controls))
+	if !comparesWithNothing(s) && !isMaxSoleTrigger(s) {
+		proven = append(proven, describeComparison(selected, s))
 	}
 	var limited struct {
 		Max quantity.Quantity `json:"max"`
@@ -62,10 +58,22 @@ func describeBreachProofCondition(selected rules.SeriesSelection, s rules.RuleSp
 	if json.Unmarshal(s.Options, &limited) == nil && !limited.Max.IsZero() && !n.HasPlainLimitBesidesComparison {
 		proven = append(proven, "above max")
 	}
+	if s.MaxFor > 0 {
+		proven[len(proven)-1] += " for " + s.MaxFor.String()
+	}
 	if !limited.Min.IsZero() {
 		proven = append(proven, "below min")
 	}
 	return strings.Join(proven, ", or ")
+}
+
+// describeComparison returns such as "1.25x worse than usual".
+func describeComparison(selected rules.SeriesSelection, s rules.RuleSpec) string {
+	change := cmp.Or(s.RegressionMargin, rules.DefaultRegressionMargin).String() + " worse "
+	if !s.RequiredImprovement.IsZero() {
+		change = "not to be " + s.RequiredImprovement.String() + " better "
+	}
+	return change + rules.JoinAnd(describeComparisonTargets(selected, s))
 }
 
 var comparisonTextByControl = map[rules.ControlGroupKind]string{
@@ -103,14 +111,18 @@ func describeLabelsOfVersionSlots(slots map[string]map[string]string) []string {
 	return parts
 }
 
-func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
-	patience := rules.Duration(rules.RuleSettings{RuleSpec: s, EvaluationInterval: p.EvaluationInterval, BakeDuration: p.BakeDuration}.Patience())
+// describeLifeCondition completes "The rule is breached once …".
+func describeLifeCondition(p rules.Plan, s rules.RuleSpec) string {
 	condition := map[string]string{
 		rules.KindInstances: "instances keep restarting, or are down",
 		rules.KindWork:      "successful responses are lost, or the version serves less than a fifth of the expected requests",
 		rules.KindPods:      "pods keep crashing, can't start or aren't ready",
 	}[s.Kind]
-	e.writeLine("Rule %q (%s, %s) is breached once %s for %s.", s.Name, s.Kind, s.Severity, condition, patience)
+	return condition + " for " + patienceOf(p, s).String()
+}
+
+func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
+	e.writeLine("Rule %q (%s, %s) is breached once %s.", s.Name, s.Kind, s.Severity, describeLifeCondition(p, s))
 	switch {
 	case s.Origin == rules.OriginAdded:
 		e.writeLine("    The plan doesn't list it, so it never rolls back without people.")

@@ -48,7 +48,7 @@ func (d *DaemonConfig) WithValues(values map[string]any, c ComponentCatalog) (*D
 func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfig, Problems) {
 	d := daemonConfigDefaults(file.FilePath)
 	d.source = file
-	root := file.RootTable()
+	root := withDaemonRows(file.RootTable())
 	withoutKeysOfTemplates(root).Decode(d)
 	d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.AllLanes = nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.PerLane), nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.AllLanes)
 	d.loadSections(root, c)
@@ -67,12 +67,16 @@ func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfi
 // withoutKeysOfTemplates reports those in [defaults], and says where they belong.
 func withoutKeysOfTemplates(root strict.Table) strict.Table {
 	defaults := root.Subtable("defaults").WithSectionName("defaults")
-	misplaced := slices.DeleteFunc([]string{"authority", "rollback", "rule"}, func(key string) bool { return !defaults.HasKey(key) })
+	misplaced := slices.DeleteFunc([]string{"authority", "rollback", "rule", "edition"}, func(key string) bool { return !defaults.HasKey(key) })
 	if len(misplaced) == 0 {
 		return root
 	}
 	for _, key := range misplaced {
-		defaults.AddError(key, key+" can't be a default", "put it in a [template.NAME], and name that in a plan's extends or a team's template")
+		hint := "put it in a [template.NAME], and name that in a plan's extends or a team's template"
+		if key == "edition" {
+			hint = "put it at the top of the file, above the first table"
+		}
+		defaults.AddError(key, key+" can't be a default", hint)
 	}
 	return root.WithSubtable("defaults", defaults.WithoutKeys(misplaced...))
 }

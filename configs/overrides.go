@@ -49,7 +49,11 @@ func (d *DaemonConfig) WithPlanOverrides(settings []string, plans []rules.Plan) 
 // parseOverride reads the value as TOML, or else as a string without its quotes.
 func parseOverride(setting, key, value string) (strict.Table, bool) {
 	quoted, _ := json.Marshal(value) // strings never fail
-	for _, text := range []string{value, string(quoted)} {
+	texts := []string{value, string(quoted)}
+	if key == "edition" && !strings.HasPrefix(value, `"`) { // a year would be a number
+		texts = texts[1:]
+	}
+	for _, text := range texts {
 		if file, ok := strict.ParseTOMLFileContent(setting, []byte(key+" = "+text)); ok {
 			return file.RootTable(), true
 		}

@@ -19,7 +19,7 @@ func (l *planLoader) warnIfBakeIsTooShortForRule(t strict.Table, spec rules.Rule
 	bake, interval := l.resolvedPlan.BakeDuration, l.resolvedPlan.EvaluationInterval
 	afterWarmUp, purpose := spec.MinBreachDuration+interval, "to find a breach"
 	if spec.EvaluationMethod != evaluationMethodThreshold {
-		afterWarmUp, purpose = max(minTestDuration, minTestEvaluations*interval), "to tell a regression from a short spike"
+		afterWarmUp, purpose = max(minTestDuration, minTestEvaluations*interval, spec.MaxFor+interval), "to tell a regression from a short spike"
 	}
 	needed := spec.WarmUpDuration + afterWarmUp
 	if bake >= needed {

@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-const exceptionsRuleName, retriesRuleName = "exceptions", "retries"
+const exceptionsRuleName, retriesRuleName = "exceptions", read.RetriesRuleName
 
 // addSecondErrorRules judges the failures that the preset's counter of errors misses.
 func (l *planLoader) addSecondErrorRules() {

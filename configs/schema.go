@@ -16,7 +16,8 @@ func PlanJSONSchema(c ComponentCatalog) ([]byte, error) {
 	plan := strict.GenerateSchema(&planFileContent{DefaultablePlanSettings: planSettingsDefaults()})
 	addPlanSectionSchemas(plan, c)
 	// A rule can take its kind only from a template or a default rule.
-	plan["if"] = strict.JSONSchemaMap{"anyOf": []strict.JSONSchemaMap{schemaWithRequiredKeys(strict.JSONSchemaMap{}, "extends"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "merge_rules")}}
+	has := func(key string) strict.JSONSchemaMap { return schemaWithRequiredKeys(strict.JSONSchemaMap{}, key) }
+	plan["if"] = strict.JSONSchemaMap{"anyOf": []strict.JSONSchemaMap{has("extends"), has("merge_rules"), has("edition")}}
 	plan["else"] = strict.JSONSchemaMap{"properties": strict.JSONSchemaMap{"rule": strict.JSONSchemaMap{"items": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "kind")}}}
 	rule := schemaProperties(plan)["rule"].(strict.JSONSchemaMap) //nolint:forcetypeassert // every property is one
 	rule["items"] = strict.JSONSchemaMap{"if": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "kind"), "then": rule["items"], "else": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "name")}

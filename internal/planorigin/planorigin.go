@@ -17,6 +17,15 @@ const (
 	ChangeLabel = "plan_changed"
 )
 
+// LatestEdition is what new files get.
+const LatestEdition = "2027"
+
+// What check and the daemon's start say about files that name no edition.
+const (
+	NoEdition     = "there is no edition, so the defaults are those of 2026"
+	NoEditionHint = "see what changes with bakewatch check --edition " + LatestEdition + `, and write edition = "` + LatestEdition + `" at the top. edition = "2026" keeps these defaults`
+)
+
 // Origin is part of a plan.
 type Origin struct {
 	// Changes has the keys that the Annotation sets, as TOML on one line.
@@ -27,6 +36,22 @@ type Origin struct {
 	Text string `json:"text,omitempty"`
 	// Sources are in the order in which they win. They are only set on request.
 	Sources []Source `json:"-"`
+	// Notes and Outcomes come with them.
+	Notes    []Note    `json:"-"`
+	Outcomes []Outcome `json:"-"`
+}
+
+// Note says where a valid plan may not do what its author expects.
+type Note struct {
+	Rule string // empty: it is about the whole plan
+	// Key is dotted, and of the rule or else of the plan.
+	Key, Message, Hint string
+}
+
+// Outcome says in one sentence what a written rule does.
+type Outcome struct {
+	Rule string `json:"rule"`
+	Text string `json:"does"`
 }
 
 // Source is a file, a section or an annotation, with the keys that it decides.

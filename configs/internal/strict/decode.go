@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/BurntSushi/toml"
 	"github.com/prometheus/common/model"
@@ -64,7 +65,7 @@ func (t Table) addUnknownKeyError(key string, known []string) {
 		t.addInlineSecretError(key, known)
 		return
 	}
-	hint := cmp.Or(secretSourceHint(key, known), DidYouMeanHint(key, known))
+	hint := cmp.Or(secretSourceHint(key, known), t.unknownKeyHint(key, known))
 	t.addErrorAtKeyName(key, fmt.Sprintf("unknown key %q", ShortenText(key)), hint)
 }
 
@@ -159,7 +160,7 @@ func (w valueDecoder) addInvalidStringError(t reflect.Type, text, path string) {
 	hint := ""
 	if t == reflect.TypeFor[model.Duration]() {
 		hint = "use the units ms, s, m, h, d, w and y"
-	} else if words := allowedEnumValues(t); len(words) > 0 {
+	} else if words := allowedEnumValues(t); len(words) > 0 && strings.ContainsFunc(text, unicode.IsLetter) { // all years are alike
 		hint = similarWordHint(text, words)
 	}
 	w.parentTable.AddError(path, message, hint)

@@ -29,7 +29,7 @@ type configCheckOptions struct {
 	explainPlans, failOnWarnings bool
 	isOffline, isLive            bool
 	showsAllNotes                bool
-	format, namespace            string
+	format, namespace, edition   string
 	event                        eventCheckOptions
 }
 
@@ -47,7 +47,7 @@ you name a file with --config.
 A file that ends in .yaml or .yml, or - for standard input, is read as Kubernetes manifests. That checks the
 annotations of their workloads, and needs no cluster.
 
-Without errors, say what would happen to a release that fails every request, what that depends on,
+Without errors, say what each rule that you have written does, what would happen to a release that fails every request, what that depends on,
 and which line takes the next step. "list" also knows the past, the budget and whether rollbacks are armed.
 
 With --live, also ask Prometheus about every selector, and executors and channels whether they could
@@ -57,6 +57,7 @@ one line, and warnings and errors are shown in full. To see all that was found o
   bakewatch check --live --format github
   bakewatch check checkout.toml --live --notes
   bakewatch check checkout.toml --explain
+  bakewatch check --edition 2027
   helm template ./chart | bakewatch check - --namespace shop
   bakewatch check --event payload.json --source github
   bakewatch check --config /etc/bakewatch/bakewatch.toml`,
@@ -81,6 +82,7 @@ one line, and warnings and errors are shown in full. To see all that was found o
 	cmd.Flags().BoolVar(&c.showsAllNotes, "notes", false, "with --live, print every note instead of one line for each service")
 	cmd.Flags().StringVar(&c.format, "format", "text", "text, json, sarif or github (annotations)")
 	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", "", "of the workloads in manifests that name none")
+	cmd.Flags().StringVar(&c.edition, "edition", "", "print what this edition, such as 2027, would change for these files")
 	c.event.addFlags(cmd)
 	return cmd
 }
@@ -92,6 +94,9 @@ func (p *Program) checkAndPrint(cmd *cobra.Command, args []string, c configCheck
 	found, err := p.checkFiles(cmd.Context(), args, c)
 	if err != nil {
 		return err
+	}
+	if c.edition != "" && !found.problems.HasErrors() {
+		return p.printEditionChanges(found, c)
 	}
 	for d := range found.plansByDaemonConfig {
 		if len(args) > 0 || !d.DerivesPlans("") {

@@ -18,7 +18,7 @@ const clusterCheckTimeout = 10 * time.Second
 
 func (c configCheckOptions) newCatalog() configs.ComponentCatalog {
 	catalog := NewComponentCatalog()
-	catalog.KeepsSources = c.explainPlans
+	catalog.KeepsSources = true
 	return catalog
 }
 

@@ -99,6 +99,7 @@ func (p *Program) printConfigCheckResultAsText(found configCheckResult, c config
 	}
 	counts := countByLevel(problems)
 	if counts[livecheck.LevelError] == 0 {
+		printOutcomes(out, found.validPlans)
 		printProtection(out, found.protection)
 	}
 	if leftOut := len(notes) - len(shown.unfolded); leftOut > 0 {
@@ -109,6 +110,37 @@ func (p *Program) printConfigCheckResultAsText(found configCheckResult, c config
 		return
 	}
 	fmt.Fprintf(p.stderr, "good plans: %d, errors: %d, warnings: %d\n", len(found.validPlans), counts[livecheck.LevelError], counts[livecheck.LevelWarning])
+}
+
+// maxOutcomes fill about a screen.
+const maxOutcomes = 20
+
+// printOutcomes names the services together whose rules do the same.
+func printOutcomes(out terminalPrinter, plans []rules.Plan) {
+	var outcomes []planorigin.Outcome
+	services := map[planorigin.Outcome][]string{}
+	for _, plan := range plans {
+		for _, o := range plan.Origin.Outcomes {
+			if services[o] == nil {
+				outcomes = append(outcomes, o)
+			}
+			services[o] = append(services[o], plan.Service)
+		}
+	}
+	for _, o := range outcomes[:min(len(outcomes), maxOutcomes)] {
+		out.printLine(noStyle, "%s, rule %q: %s", joinFewServices(services[o]), o.Rule, o.Text)
+	}
+	if more := len(outcomes) - maxOutcomes; more > 0 {
+		out.printLine(noStyle, "To see what the other %d rules do, name their plans, or add --format json.", more)
+	}
+}
+
+func joinFewServices(names []string) string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if more := len(names) - maxLanesNamedTogether; more > 0 {
+		names = append(names[:maxLanesNamedTogether], fmt.Sprintf("%d more", more))
+	}
+	return rules.JoinAnd(names)
 }
 
 // configCheckJSONReport is what check prints as JSON.
@@ -123,12 +155,13 @@ type configCheckJSONReport struct {
 }
 
 type checkedPlanJSONReport struct {
-	Service              string              `json:"service"`
-	File                 string              `json:"file"`
-	QuorumsForCI         []string            `json:"ci_quorums,omitempty"`
-	ResolvedPlan         *rules.Plan         `json:"plan,omitempty"`    // with --explain: with all defaults applied
-	AuthorityExplanation []string            `json:"calls,omitempty"`   // with --explain
-	Sources              []planorigin.Source `json:"sources,omitempty"` // with --explain
+	Service              string               `json:"service"`
+	File                 string               `json:"file"`
+	QuorumsForCI         []string             `json:"ci_quorums,omitempty"`
+	Outcomes             []planorigin.Outcome `json:"rules,omitempty"`
+	ResolvedPlan         *rules.Plan          `json:"plan,omitempty"`    // with --explain: with all defaults applied
+	AuthorityExplanation []string             `json:"calls,omitempty"`   // with --explain
+	Sources              []planorigin.Source  `json:"sources,omitempty"` // with --explain
 }
 
 type configProblemJSONReport struct {
@@ -151,7 +184,7 @@ func (f configCheckResult) toJSONReport(c configCheckOptions) configCheckJSONRep
 		Problems: toProblemJSONReports(problems), Notes: toProblemJSONReports(notes), Unprotected: f.unprotected, Protection: f.protection,
 	}
 	for _, plan := range f.validPlans {
-		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan)}
+		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan), Outcomes: plan.Origin.Outcomes}
 		if c.explainPlans {
 			one.ResolvedPlan, one.AuthorityExplanation = &plan, configs.ExplainPlanAuthorities(plan)
 			one.Sources = plan.Origin.Sources
@@ -174,6 +207,10 @@ func toProblemJSONReports(findings []livecheck.LocatedFinding) []configProblemJS
 
 func (f configCheckResult) noteSurprises() (notes []livecheck.LocatedFinding) {
 	for daemon, plans := range f.plansByDaemonConfig {
+		if daemon != nil && daemon.Edition == "" && !f.problems.HasErrors() {
+			about := configs.Problem{File: daemon.FilePath, Message: planorigin.NoEdition, Hint: planorigin.NoEditionHint}
+			notes = append(notes, livecheck.LocatedFinding{Problem: about, Level: livecheck.LevelNote, CheckName: "edition"})
+		}
 		for _, plan := range plans {
 			found := livecheck.NoteSurprises(plan)
 			if daemon != nil {

@@ -1,8 +1,10 @@
 package livecheck
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -65,6 +67,18 @@ func (c *ruleCheck) findUsualBreach(events countedEvents, history []eprocess.Cou
 			withHint("raise max, or remove it to only compare"), true
 	}
 	return Finding{}, false
+}
+
+// findUnreachedMinimum is about a min_requests that the plan writes.
+func (c *ruleCheck) findUnreachedMinimum(events countedEvents, perSecond float64) (f Finding, exists bool) {
+	var options struct {
+		MinRequests int `json:"min_requests"`
+	}
+	_ = json.Unmarshal(c.spec.Options, &options) // the loader has encoded them
+	least, inWindow := float64(cmp.Or(c.spec.MaxMinRequests, options.MinRequests)), perSecond*time.Duration(c.spec.Window).Seconds()
+	f = newFinding(LevelNote, "sensitivity", "min_requests", "the window of %s has %s %s, but min_requests is %s, so even a version that fails them all is neither rolled back nor passed",
+		c.spec.Window, quantity.FormatNumber(math.Round(inWindow)), events.totalNoun, quantity.FormatNumber(least))
+	return f.withHint("lower min_requests, or set a longer window").withGist("Rule %q never has its min_requests", c.spec.Name), inWindow < least
 }
 
 // describePlainLimit says what a rule with judge = "threshold" sees.

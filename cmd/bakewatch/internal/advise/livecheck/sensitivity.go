@@ -90,6 +90,10 @@ func (c *ruleCheck) checkSensitivity(events countedEvents, series float64) {
 		traffic = "with " + quantity.FormatCountWithNoun(math.Round(perSecond), "pods")
 	}
 	c.checkUsualShare(events, history)
+	if unreached, exists := c.findUnreachedMinimum(events, perSecond); exists {
+		c.report(unreached)
+		return
+	}
 	test, isTest := c.rule.(*compare.Rule)
 	if !isTest {
 		c.report(note("%s, %s", traffic, c.describePlainLimit(events, perSecond)))

@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// editionChanges are what check --edition prints. They come from loading the same files twice.
+type editionChanges struct {
+	Fewer   []editionChange `json:"no_longer"`
+	More    []editionChange `json:"newly"`
+	Secrets []editionChange `json:"secrets"`
+}
+
+type editionChange struct {
+	Text     string   `json:"what"`
+	Services []string `json:"services,omitempty"`
+}
+
+// addChange names the services together that have the same change. The service may be empty.
+func addChange(list *[]editionChange, service, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	i := slices.IndexFunc(*list, func(c editionChange) bool { return c.Text == text })
+	if i < 0 {
+		i, *list = len(*list), append(*list, editionChange{Text: text})
+	}
+	if service != "" {
+		(*list)[i].Services = append((*list)[i].Services, service)
+	}
+}
+
+func (p *Program) printEditionChanges(found configCheckResult, c configCheckOptions) error {
+	changes := editionChanges{Fewer: []editionChange{}, More: []editionChange{}, Secrets: []editionChange{}}
+	var problems configs.Problems
+	for daemon, plans := range found.plansByDaemonConfig {
+		if daemon == nil {
+			return newUsageError("--edition needs a config file: name it with --config")
+		}
+		if known := daemon.Edition.ValidValues(); !slices.Contains(known, c.edition) {
+			return newUsageError("unknown --edition %q: use %s", c.edition, rules.JoinOr(known))
+		}
+		if c.edition < string(daemon.Edition) {
+			return newUsageError("%s already has the later %s", daemon.FilePath, daemon.Edition)
+		}
+		problems = append(problems, changes.addFiles(daemon, plans, c)...)
+	}
+	if problems.HasErrors() {
+		return p.printConfigCheckResultAndReturnFailure(configCheckResult{problems: problems.WithoutWarnings()}, c)
+	}
+	if c.format == "json" {
+		return p.printJSON(changes)
+	}
+	changes.print(p.newTerminalPrinter(), c.edition)
+	return nil
+}
+
+// addFiles loads them again, as if each had the line.
+func (e *editionChanges) addFiles(daemon *configs.DaemonConfig, plans []rules.Plan, c configCheckOptions) configs.Problems {
+	values := maps.Clone(daemon.Values())
+	values["edition"] = c.edition
+	moved, problems := daemon.WithValues(values, c.newCatalog())
+	if moved == nil {
+		return problems
+	}
+	if !daemon.HTTP.GuardsReady && moved.HTTP.GuardsReady && hasSecretForEvents(daemon) {
+		addChange(&e.Secrets, "", "Whoever runs bakewatch ready against %s needs the secret of /events (guard_ready).", daemon.FilePath)
+	}
+	if daemon.DerivesPlans("") {
+		addChange(&e.More, "", "The plans of [workloads] change in the same ways. They aren't listed, because they come from the cluster.")
+	}
+	moved, _ = moved.WithPlanOverrides([]string{"edition=" + c.edition}, nil) // it names no rule, so it can't fail
+	var files []string
+	for _, plan := range plans {
+		files = append(files, daemon.LocatePlanKey(plan, "", "service").File)
+	}
+	after, problems := configs.LoadAndCheckPlanFiles(files, moved, c.newCatalog())
+	byFile := map[string]rules.Plan{}
+	for _, plan := range after {
+		byFile[plan.File] = plan
+	}
+	for _, before := range plans {
+		e.addPlan(before, byFile[before.File])
+	}
+	return problems
+}
+
+func hasSecretForEvents(d *configs.DaemonConfig) bool {
+	source := d.Events.SourceByPath("/events")
+	return source != nil && source.HasSecret()
+}
+
+func (e *editionChanges) addPlan(before, after rules.Plan) {
+	var added []string
+	for _, now := range after.Rules {
+		was, existed := before.FindRule(now.Name)
+		if !existed || was.Origin == rules.OriginAdded && now.Origin != was.Origin {
+			added = append(added, now.Name)
+		} else {
+			e.addRule(before.Service, was, now)
+		}
+	}
+	if len(added) > 0 {
+		addChange(&e.More, before.Service, "The default rules %s get all the power that the authority gives them (merge_rules).", rules.JoinAnd(added))
+	}
+	if before.Pace != after.Pace && after.Pace == pace.Quick {
+		addChange(&e.More, before.Service, "Errors that don't fall end the warm-up early, and a late major outage gets only 5m to end (pace).")
+	}
+	if !slices.Equal(before.NotificationChannels.PagingChannels, after.NotificationChannels.PagingChannels) {
+		addChange(&e.More, before.Service, "Pages also go to %s, from [notify] in the config file (merge_rules).", rules.JoinAnd(after.NotificationChannels.PagingChannels))
+	}
+}
+
+func (e *editionChanges) addRule(service string, was, now rules.RuleSpec) {
+	if now.MaxDecides && !was.MaxDecides {
+		addChange(&e.Fewer, service, "Rule %q leaves a version alone that is above max only briefly (max_decides).", now.Name)
+		compares := now.EvaluationMethod == "" && (now.ControlGroups == nil || len(now.ControlGroups) > 0)
+		if compares && now.RegressionMargin.IsZero() && now.RequiredImprovement.IsZero() {
+			addChange(&e.Fewer, service, "Rule %q passes a version that is worse than before, but below max (max_decides).", now.Name)
+		}
+	}
+	if now.Kind == "security-scan" && !bytes.Equal(was.Options, now.Options) {
+		addChange(&e.Fewer, service, "Rule %q passes findings that the previous version has too (new_only).", now.Name)
+	}
+	if now.AsksWithoutOldScan && !was.AsksWithoutOldScan {
+		addChange(&e.Fewer, service, "If the previous version has no scan, rule %q counts all findings: it passes a version within max, and otherwise asks at most (ask_without_old_scan).", now.Name)
+	}
+}
+
+func (e *editionChanges) print(out terminalPrinter, edition string) {
+	for _, part := range []struct {
+		title   string
+		changes []editionChange
+	}{
+		{"No longer rolled back or blocked with edition " + edition, e.Fewer},
+		{"Newly rolled back or blocked", e.More},
+		{"Newly needs a secret", e.Secrets},
+	} {
+		out.printLine(noStyle, "%s:", part.title)
+		if len(part.changes) == 0 {
+			out.printLine(noStyle, "  Nothing.")
+		}
+		for _, c := range part.changes {
+			out.printLine(noStyle, "  %s", strings.TrimPrefix(joinFewServices(c.Services)+": "+c.Text, ": "))
+		}
+	}
+}
