@@ -7,6 +7,8 @@ namespaces: []
 clusterWide: false
 # Protect only workloads with these labels.
 workloadLabels: {}
+# The year of the defaults: see docs/reference/editions.md. Set "2027" in a new installation. Without it, they are those of 2026.
+edition: ""
 # shadow only records, notify says what Bakewatch would do, enforce rolls back.
 mode: notify
 # Start one old pod when in doubt: see docs/kubernetes.md. It sets control in the default template's rollback, and rbac.control.
@@ -16,7 +18,7 @@ prometheus: ""
 # Where links in messages and Events lead. The default fits kubectl port-forward. Behind an Ingress, set it, or its host is refused.
 externalURL: http://localhost:9595
 
-# Any TOML of the config file. Its keys win over the chart's. Set merge_rules = true in a template that lists rules.
+# Any TOML of the config file. Its keys win over the chart's.
 config: ""
 # More of it, in parts with names of your choice. They are merged in the order of their names, and then config.
 configs: {}

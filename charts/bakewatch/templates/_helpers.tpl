@@ -62,6 +62,7 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
 {{- $c := dict }}
 {{- include "bakewatch.parse" (dict "root" . "name" "files/bakewatch.toml" "text" (.Files.Get "files/bakewatch.toml") "into" $c) }}
 {{- $_ := set $c.template.default "mode" $v.mode }}
+{{- with $v.edition }}{{ $_ = set $c "edition" (toString .) }}{{ end }}
 {{- if and $v.existingSecret (not $v.existingPipelineToken) }}{{ $_ = unset $c.events "pipeline-token" }}{{ end }}
 {{- with $v.namespaces }}
   {{- $_ = set $c.events.cluster "namespaces" . }}

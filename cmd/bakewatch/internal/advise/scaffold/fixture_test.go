@@ -13,12 +13,14 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
@@ -154,12 +156,20 @@ func (f *initFixture) runInit(only ...string) []scaffold.Result {
 	return scaffold.Folder{Daemon: daemon, Catalog: testCatalog, PrometheusName: "main"}.WritePlans(services)
 }
 
-// loadPlans fails the test if a plan has an error.
+// loadPlans fails the test if a plan has an error, or if check has a note on one of init.
 func (f *initFixture) loadPlans() []rules.Plan {
 	f.t.Helper()
-	plans, problems := configs.LoadConfiguredPlans(f.loadDaemonFile(), testCatalog)
+	catalog := testCatalog
+	catalog.KeepsSources = true
+	plans, problems := configs.LoadConfiguredPlans(f.loadDaemonFile(), catalog)
 	if problems.HasErrors() {
 		f.t.Fatal(problems)
+	}
+	for _, p := range plans {
+		isOfInit := slices.ContainsFunc(p.Origin.Sources, func(s planorigin.Source) bool { return slices.Contains(s.Keys, "edition") })
+		if notes := livecheck.NoteSurprises(p); isOfInit && len(notes) > 0 {
+			f.t.Errorf("%s: %+v", p.Service, notes)
+		}
 	}
 	return plans
 }

@@ -28,13 +28,11 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if c.Owner == "" {
 		settings[1].comment = "name the team"
 	}
-	settings = append(settings, setting{"environments", formatList([]string{f.chooseEnvironment(service)}), "where these series come from"})
+	settings = append(settings, editionSetting, setting{"environments", formatList([]string{f.chooseEnvironment(service)}), "where these series come from"})
 	if c.HasPreset() {
-		settings = append(settings, setting{"preset", quoteTOML(c.Preset.Name), describeTraffic(c)}, setting{"merge_rules", "true", "rules that you add keep the preset's"})
+		settings = append(settings, setting{"preset", quoteTOML(c.Preset.Name), describeTraffic(c)})
 	} else if c.Proxy != "" {
 		settings = append(settings, setting{"implicit_rules", "false", "they would watch the process of " + c.Proxy})
-	} else {
-		settings = append(settings, setting{"merge_rules", "true", "the rules below keep the default ones"})
 	}
 	if service.Blackbox.Selector != "" {
 		settings = append(settings, newBlackboxSetting(service.Blackbox.Selector))

@@ -17,17 +17,17 @@ func offerScan(scans survey.Scans) string {
 		return ""
 	}
 	text := "\n# trivy-operator scans your images. To find new critical and high vulnerabilities, uncomment this rule. Versions must be the image's tags.\n"
-	return text + commentOut(renderRule(scanKind, newScanSettings(scans)...))
+	return text + commentOut(renderRule(scanKind, newFindingsSetting(scans)))
 }
 
-func newScanSettings(scans survey.Scans) []setting {
+func newFindingsSetting(scans survey.Scans) setting {
 	repository, comment := "OWNER/IMAGE", "name its repository"
 	if len(scans.Repositories) == 1 {
 		repository, comment = scans.Repositories[0], ""
 	}
 	// With a digest in the reference, the operator may put the repository in front of the tag.
 	findings := fmt.Sprintf(`%s{image_repository=%+q, image_tag=~"(.+:)?$version"}`, survey.ScanMetric, promql.EscapeDollars(repository))
-	return []setting{{"findings", quoteTOML(findings), comment}, {key: "new_only", value: "true"}}
+	return setting{"findings", quoteTOML(findings), comment}
 }
 
 // adviseScan returns a line for a plan without the rule, if the service's image is known.
@@ -36,5 +36,10 @@ func adviseScan(p rules.Plan, scans survey.Scans) []string {
 	if hasRule || len(scans.Repositories) != 1 {
 		return nil
 	}
-	return []string{fmt.Sprintf("trivy-operator scans its image. To judge that, set merge_rules = true at the top, and add a [[rule]] with kind = %q, %s", scanKind, rules.JoinAnd(newScanSettings(scans)))}
+	first := ""
+	if !p.MergesRules {
+		first = "set merge_rules = true at the top, and "
+	}
+	settings := []setting{newFindingsSetting(scans), {key: "new_only", value: "true"}} // the plan may have no edition
+	return []string{fmt.Sprintf("trivy-operator scans its image. To judge that, %sadd a [[rule]] with kind = %q, %s", first, scanKind, rules.JoinAnd(settings))}
 }
