@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/drawnplans"
 )
 
 // drawGCPercent is lower than for the other runs, because a large service has a million samples.
@@ -55,6 +56,14 @@ func measureHistories(pattern *regexp.Regexp) error {
 		return err
 	}
 	return outputReport("histories", draw.FormatHistoriesReport(results))
+}
+
+func measureDrawnPlans(pattern *regexp.Regexp) error {
+	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedPlansSeed), chooseSeedCount(400), drawnplans.New, drawnplans.Trial.Judge)
+	if err != nil {
+		return err
+	}
+	return outputReport("limits", drawnplans.FormatReport(results))
 }
 
 func judgeMatchingDays[D fmt.Stringer, R judged](pattern *regexp.Regexp, first uint64, count int, drawDays func(seed uint64) D, judge func(D, context.Context, string) (R, error)) ([]R, error) {

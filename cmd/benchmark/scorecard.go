@@ -15,7 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/scorecard"
 )
 
-const scorecardPath = "cmd/benchmark/internal/draw/testdata/scorecard.txt"
+const drawFolder = "cmd/benchmark/internal/draw/"
 
 func recordScorecard() error {
 	pattern, err := regexp.Compile(*serviceProfileFilter)
@@ -39,15 +39,20 @@ func recordScorecard() error {
 		}
 	}
 	debug.SetGCPercent(drawGCPercent)
-	if million > 0 {
-		return printSeeds(chosen, os.Stdout)
+	card := draw.WithoutEdition
+	if *hasEdition {
+		card = draw.WithEdition
 	}
-	return recordSeeds(scorecardPath, chosen, *mayTurnWrong, os.Stdout)
+	if million > 0 {
+		return printSeeds(chosen, card.PlanLines, os.Stdout)
+	}
+	card.File = drawFolder + card.File
+	return recordSeeds(card, chosen, *mayTurnWrong, os.Stdout)
 }
 
-func scoreSeeds(seeds []draw.Scored) (lines []scorecard.Line, _ error) {
+func scoreSeeds(seeds []draw.Scored, planLines string) (lines []scorecard.Line, _ error) {
 	for _, seed := range seeds {
-		line, _, err := seed.Score(context.Background())
+		line, _, err := seed.Score(context.Background(), planLines)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", seed, err)
 		}
@@ -57,8 +62,8 @@ func scoreSeeds(seeds []draw.Scored) (lines []scorecard.Line, _ error) {
 }
 
 // printSeeds is for seeds that have no record. Compare its output with that of another build.
-func printSeeds(seeds []draw.Scored, out io.Writer) error {
-	lines, err := scoreSeeds(seeds)
+func printSeeds(seeds []draw.Scored, planLines string, out io.Writer) error {
+	lines, err := scoreSeeds(seeds, planLines)
 	if err != nil {
 		return err
 	}
@@ -70,16 +75,16 @@ func printSeeds(seeds []draw.Scored, out io.Writer) error {
 }
 
 // recordSeeds writes their lines anew, and prints what has changed.
-func recordSeeds(path string, seeds []draw.Scored, mayTurnWrong bool, out io.Writer) error {
-	text, err := os.ReadFile(path)
+func recordSeeds(record draw.Scorecard, seeds []draw.Scored, mayTurnWrong bool, out io.Writer) error {
+	text, err := os.ReadFile(record.File)
 	if err != nil {
 		return fmt.Errorf("%w: run this in the repository's root", err)
 	}
 	card, err := scorecard.Parse(string(text))
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
+		return fmt.Errorf("%s: %w", record.File, err)
 	}
-	lines, err := scoreSeeds(seeds)
+	lines, err := scoreSeeds(seeds, record.PlanLines)
 	if err != nil {
 		return err
 	}
@@ -95,5 +100,5 @@ func recordSeeds(path string, seeds []draw.Scored, mayTurnWrong bool, out io.Wri
 	for _, seed := range draw.ListScored(draw.ScoredSeeds) {
 		names = append(names, seed.Name())
 	}
-	return os.WriteFile(path, []byte(card.Format(names)), 0o644)
+	return os.WriteFile(record.File, []byte(card.Format(names)), 0o644)
 }

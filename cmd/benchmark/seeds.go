@@ -15,6 +15,7 @@ const (
 	publishedAftermathSeed  = 1_500_000
 	publishedRetellingsSeed = 1_600_000
 	publishedHistoriesSeed  = 1_700_000
+	publishedPlansSeed      = 1_800_000
 	publishedControlsSeed   = 8_100_000
 )
 

@@ -45,7 +45,7 @@ func judgeProof(t *testing.T, proof string) (mistake string) {
 	case "situation":
 		releases = FindSituations(0, 1, regexp.MustCompile("^"+regexp.QuoteMeta(name)+"$"))
 	case "days":
-		line, _, err := NewDays(seed).Score(t.Context())
+		line, _, err := NewDays(seed).Score(t.Context(), "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,7 +60,7 @@ func judgeProof(t *testing.T, proof string) (mistake string) {
 	if len(releases) != 1 {
 		t.Fatalf("%q is neither a drawn release nor a plan test", proof)
 	}
-	line, _, err := releases[0].Score(t.Context())
+	line, _, err := releases[0].Score(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,11 +14,23 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// So many seeds have a line in testdata/scorecard.txt.
+// So many seeds have a line in each Scorecard.
 const (
 	scoredReleases, scoredWideReleases, scoredDays = 1500, 300, 75
 
 	ScoredSeeds = scoredReleases + scoredWideReleases + scoredDays
+)
+
+// Scorecard is a record of how the seeds end with one kind of plan.
+type Scorecard struct {
+	File      string // in this package's folder
+	PlanLines string
+}
+
+// The scorecards.
+var (
+	WithoutEdition = Scorecard{File: "testdata/scorecard.txt"}
+	WithEdition    = Scorecard{File: "testdata/scorecard-2027.txt", PlanLines: "edition = '2027'\n"}
 )
 
 // Scored is a Release or Days.
@@ -27,7 +39,7 @@ type Scored interface {
 	// Name is that of its line.
 	Name() string
 	// Score judges it, and marks the result by what was drawn.
-	Score(context.Context) (line scorecard.Line, story string, err error)
+	Score(ctx context.Context, planLines string) (line scorecard.Line, story string, err error)
 }
 
 // ListScored returns about so many seeds: the same share of each kind, and at least one.
@@ -52,8 +64,8 @@ func ListScoredFrom(million uint64, count int) (seeds []Scored) {
 func (r Release) Name() string { return fmt.Sprint("release ", r.seed) }
 
 // Score implements Scored.
-func (r Release) Score(ctx context.Context) (scorecard.Line, string, error) {
-	result, err := r.Judge(ctx, "")
+func (r Release) Score(ctx context.Context, planLines string) (scorecard.Line, string, error) {
+	result, err := r.Judge(ctx, planLines)
 	if err != nil {
 		return scorecard.Line{}, "", err
 	}
@@ -88,8 +100,8 @@ func (r Result) score() scorecard.Line {
 func (d Days) Name() string { return fmt.Sprint("days ", d.seed) }
 
 // Score implements Scored.
-func (d Days) Score(ctx context.Context) (scorecard.Line, string, error) {
-	result, err := d.Judge(ctx, "")
+func (d Days) Score(ctx context.Context, planLines string) (scorecard.Line, string, error) {
+	result, err := d.Judge(ctx, planLines)
 	if err != nil {
 		return scorecard.Line{}, "", err
 	}

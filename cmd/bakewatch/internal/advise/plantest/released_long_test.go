@@ -14,8 +14,6 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
 )
 
-const repositoryRoot = shippedConfigFolder + "/.."
-
 // correctedResults has each release's tests that expect a wrong result, with the changelog's words for it.
 var correctedResults = map[string]map[string]string{
 	"2793bf27": {
@@ -115,13 +113,4 @@ func requireSameResults(t *testing.T, daemonFile, file, commit string) {
 			t.Errorf("%s: %s", r.Name, strings.Join(r.Details, "\n"))
 		}
 	}
-}
-
-func readText(t *testing.T, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }
