@@ -1,4 +1,5 @@
 # The snippets of docs/kubernetes.md and docs/teams.md in one file, with Argo CD instead of Flux. Keep what you need.
+edition: "2027"
 namespaces: [shop]
 mode: enforce
 prometheus: http://prometheus-operated.monitoring:9090
@@ -10,8 +11,7 @@ rbac: {gitopsNamespaces: [argocd]}
 configs:
   limits: |
     [template.default]
-    bake        = "15m"
-    merge_rules = true   # keep the default rules
+    bake = "15m"
 
     [[template.default.rule]]
     kind = "latency"
