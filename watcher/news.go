@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 // This file turns entries into news for package attention, and writes its decisions into them.
@@ -54,23 +55,24 @@ func newsOf(w *Watch, e Entry) attention.News {
 		n.Kind, n.HarmGoesOn = attention.End, false
 	}
 	isAboutRuling := slices.Contains([]attention.Kind{attention.Ruling, attention.Reminder, attention.End}, n.Kind) || e.NoteTopic == NoteTopicQuestionUnanswered
-	if isAboutRuling && isAllInherited(r) {
+	if isAboutRuling && isAllInherited(r, w.Plan) {
 		n.Inherited = strings.Join(r.BreachedRuleNames, ", ")
 	}
 	return n
 }
 
-func isAllInherited(r *authority.Ruling) bool {
+func isAllInherited(r *authority.Ruling, plan *rules.Plan) bool {
 	isOwn := func(rule string) bool {
 		e := evaluationOfRule(rule, r.Evaluations)
-		return e.Sign != guard.SignOldFindings && !isOfOldLimit(e)
+		return e.Sign != guard.SignOldFindings && !isOfOldLimit(e, plan)
 	}
 	return !slices.ContainsFunc(r.BreachedRuleNames, isOwn)
 }
 
-// isOfOldLimit is true for a breach of a written limit that the version is no cause of.
-func isOfOldLimit(e rules.Evaluation) bool {
-	return e.Limit != nil && e.Attribution.Cause == rules.CauseAffectsAllVersions
+// isOfOldLimit is true for a limit of errors or latency that was exceeded before the deployment too.
+func isOfOldLimit(e rules.Evaluation, plan *rules.Plan) bool {
+	spec, _ := plan.FindRule(e.RuleName)
+	return e.Limit != nil && target.JudgesRequests(spec) && guard.IsInherited(e)
 }
 
 // isAboutFindings is false if the previous version is no better.
@@ -179,7 +181,7 @@ func findPageToLeave(w *Watch) attention.LeftPage {
 		return attention.LeftPage{}
 	}
 	return attention.LeftPage{
-		Watch: w.Seq, At: w.told.DeliveredAt, Rule: w.Ruling.DecidingRuleName, Level: level.value, IsOfOldLimit: isOfOldLimit(w.Ruling.DecidingEvaluation()),
+		Watch: w.Seq, At: w.told.DeliveredAt, Rule: w.Ruling.DecidingRuleName, Level: level.value, IsOfOldLimit: isOfOldLimit(w.Ruling.DecidingEvaluation(), w.Plan),
 	}
 }
 
@@ -189,17 +191,24 @@ func findLeftTrouble(l Ledger, now time.Time) attention.LeftPage {
 	if word.Record == nil || !l.DidWatchEndBadly(p) {
 		return attention.LeftPage{}
 	}
-	isRecentHarm := word.Record.Harm != "" && now.Sub(p.Page.At) <= incidentMemory
-	if !isRecentHarm && !p.Page.IsOfOldLimit {
-		return attention.LeftPage{}
+	page := p.Page
+	if word.Record.Harm != "" && now.Sub(page.At) <= incidentMemory {
+		page.IsOfOldLimit = false // it stands for any breach of its rule
+		return page
 	}
-	return p.Page
+	if page.IsOfOldLimit {
+		return page
+	}
+	return attention.LeftPage{}
 }
 
 // toldAbout counts the page of an earlier release, if only the same rule is breached, and not clearly worse.
 func toldAbout(w *Watch, e Entry) attention.Told {
 	told, r, left := w.told, cmp.Or(e.Ruling, w.Ruling), w.leftBefore
 	if told.PageSeq != 0 || !slices.Equal(r.BreachedRuleNames, []string{left.Rule}) {
+		return told
+	}
+	if left.IsOfOldLimit && !isOfOldLimit(r.DecidingEvaluation(), w.Plan) {
 		return told
 	}
 	level, isKnown := badnessOfRule(left.Rule, slices.Concat(e.Evaluations, r.Evaluations))

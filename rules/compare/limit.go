@@ -1,9 +1,7 @@
 package compare
 
 import (
-	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
-	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
@@ -12,17 +10,11 @@ func (e *evidence) isLimitBrokenOnAverage() bool {
 	case e.Limit == nil, e.countsSinceWarmUp.Total == 0:
 		return false
 	case e.Settings.IsLimitOverWindow:
-		return e.isWindowOverLimit() || e.mayWindowBeLucky()
+		return e.isWindowOverLimit() || e.max.isSurelyAbove()
 	case e.FewerIsWorse:
 		return e.countsSinceWarmUp.BadShare() < *e.Limit
 	}
 	return e.shareSinceWarmUp() > *e.Limit
-}
-
-// mayWindowBeLucky is true for a version that is above the limit on the whole, and not clearly better by now.
-func (e *evidence) mayWindowBeLucky() bool {
-	window, overall := e.windowCountsOfArm(versionArmIndex), course.Scale{Measure: picture.Errors, Trouble: e.shareSinceWarmUp()}
-	return e.max != nil && overall.Trouble > *e.Limit && !e.spikes.isSingle() && !overall.IsFine(picture.Level{Sum: window.Bad, Count: window.Total})
 }
 
 // breaksLimit reports whether the plan's max is proven broken. Another test may lead, and the window may still be below it.

@@ -22,14 +22,13 @@ func (e *evidence) addToMax(at evaluationCounts, version events) {
 		return
 	}
 	e.max.add(at.at, picture.Level{Sum: counts.Bad, Count: counts.Total}, version.counts.Durations.Buckets, e.isWarm())
-	e.hasExceededMax = e.hasExceededMax || e.max.standing(false) == course.Exceeded
+	e.hasExceededMax = e.hasExceededMax || e.max.isWarmPartExceeded()
 }
 
-// keepProofOfMax keeps evidence that hovers around what is needed from ending a breach and beginning it again.
-func (e *evidence) keepProofOfMax() {
-	if e.max != nil {
-		isProven := e.isMaxProven || e.judge.Finding().LimitEValue >= e.requiredEValue()
-		e.isMaxProven = isProven && e.max.isExceeded()
+// addProofToMax follows the test's SetLimitKept.
+func (e *evidence) addProofToMax() {
+	if e.max != nil && e.max.isExceeded() && e.judge.Finding().LimitEValue >= e.requiredEValue() {
+		e.max.stretch.isProven = true
 	}
 }
 
@@ -67,7 +66,7 @@ func (e *judge) atMax() (at course.AtMax) {
 	switch {
 	case !at.IsSoleTrigger:
 	case e.leader == nil:
-		at.Standing = sum.max.standing(sum.isMaxProven)
+		at.Standing = sum.max.standing()
 	case !e.isAboveMax(*e.leader):
 		at.Standing = course.Kept
 	}
@@ -119,10 +118,10 @@ func verdictByTraffic(f eprocess.Finding) rules.Verdict {
 // requireMinRequests takes the verdict from a test whose window has fewer than the plan demands.
 func (e *judge) requireMinRequests(result *guard.Finding) {
 	limit := e.atPlanCutoff.max
-	if limit == nil || result.SequentialTest == nil || limit.all.Sure.Count >= limit.MinRequests {
+	if limit == nil || result.SequentialTest == nil || limit.requests >= limit.MinRequests || !limit.isMeasured(e.atPlanCutoff.lastResultAt) {
 		return
 	}
-	reason := fmt.Sprintf("%s in %s, %s are needed.", quantity.FormatCountWithNoun(limit.all.Sure.Count, e.TotalEventsNoun), e.Settings.Window, quantity.FormatNumber(limit.MinRequests))
+	reason := fmt.Sprintf("%s in %s, %s are needed.", quantity.FormatCountWithNoun(limit.requests, e.TotalEventsNoun), e.Settings.Window, quantity.FormatNumber(limit.MinRequests))
 	test := rules.SequentialTest{EValue: result.SequentialTest.EValue, OnHoldReason: reason}
 	*result = e.atPlanCutoff.newEvaluation(rules.VerdictLowTraffic, reason)
 	result.SequentialTest = &test

@@ -23,14 +23,22 @@ type maxWindow struct {
 	config *Config
 	rows   counting.Window
 	bucket picture.Bound // that holds the limit
-	// all is the whole window, and warm its part after the warm-up. inOrAboveBucket is of all.
-	all, warm       course.Reading
-	inOrAboveBucket float64
-	sinceWarmUp     picture.Level
-	// These are when the first step began that had requests, was warm, and took the value above the limit.
-	servedFrom, warmFrom, aboveFrom time.Time
-	at                              time.Time
-	badWhileAbove                   float64
+	// all is the whole window, and warm its part after the warm-up. During a lucky dip, all is the stretch instead.
+	all, warm   course.Reading
+	requests    float64 // of the window
+	sinceWarmUp picture.Level
+	stretch     stretch
+	// These are when the first step began that had requests, and that was warm.
+	servedFrom, warmFrom time.Time
+	at                   time.Time
+}
+
+// stretch is the time since the value rose above the limit. It goes on through dips that chance explains. The zero value is none.
+type stretch struct {
+	from, dippedAt time.Time
+	warm           course.Reading
+	// These are kept, so that evidence which hovers around what is needed doesn't end a breach and begin it again.
+	hasStayed, isProven bool
 }
 
 // newMaxWindow returns nil unless the rule limits errors or latency.
@@ -57,63 +65,87 @@ func (w *maxWindow) add(at time.Time, sure picture.Level, buckets picture.Bucket
 	if bucket := buckets.Around(w.Edge); w.Edge > 0 && bucket.Low < bucket.High {
 		w.bucket, aboveLow = bucket, min(sure.Count, max(sure.Sum, buckets.SurelyAbove(bucket.Low)))
 	}
-	estimate := picture.Level{Sum: w.bucket.Interpolate(w.Edge, aboveLow, sure.Sum), Count: sure.Count}
+	step := w.newReading(sure.Count, sure.Sum, aboveLow)
 	w.at, w.servedFrom = at, cmp.Or(w.servedFrom, from)
-	warmth := 0.0
+	warmStep, warmth := course.Reading{}, 0.0
 	if isWarm {
-		warmth, w.warmFrom, w.sinceWarmUp = 1, cmp.Or(w.warmFrom, from), w.sinceWarmUp.Plus(estimate)
+		warmStep, warmth = step, 1
+		w.warmFrom, w.sinceWarmUp = cmp.Or(w.warmFrom, from), w.sinceWarmUp.Plus(step.Estimate)
 	}
 	w.rows.Add(at, rules.Duration(w.Window), sure.Count, sure.Sum, aboveLow, warmth)
 	w.sumRows()
-	w.followAbove(estimate.Sum)
+	w.followStretch(warmStep)
+}
+
+func (w *maxWindow) newReading(total, aboveHigh, aboveLow float64) course.Reading {
+	return course.Reading{
+		Sure: picture.Level{Sum: aboveHigh, Count: total}, Estimate: picture.Level{Sum: w.bucket.Interpolate(w.Edge, aboveLow, aboveHigh), Count: total}, Possible: aboveLow,
+	}
 }
 
 func (w *maxWindow) sumRows() {
-	w.all, w.warm, w.inOrAboveBucket = course.Reading{Span: w.at.Sub(w.servedFrom)}, course.Reading{}, 0
+	w.all, w.warm = course.Reading{Span: w.at.Sub(w.servedFrom)}, course.Reading{}
 	if !w.warmFrom.IsZero() {
 		w.warm.Span = w.at.Sub(w.warmFrom)
 	}
 	var row [4]float64
 	w.rows.ForEachRow(row[:], func() {
-		total, aboveHigh, aboveLow, isWarm := row[0], row[1], row[2], row[3] > 0
-		add := func(r *course.Reading) {
-			r.Sure = r.Sure.Plus(picture.Level{Sum: aboveHigh, Count: total})
-			r.Estimate = r.Estimate.Plus(picture.Level{Sum: w.bucket.Interpolate(w.Edge, aboveLow, aboveHigh), Count: total})
-		}
-		add(&w.all)
-		w.inOrAboveBucket += aboveLow
+		step, isWarm := w.newReading(row[0], row[1], row[2]), row[3] > 0
+		w.all.Add(step)
 		if isWarm {
-			add(&w.warm)
+			w.warm.Add(step)
 		}
 	})
+	w.requests = w.all.Sure.Count
 }
 
-func (w *maxWindow) followAbove(lastBad float64) {
+func (w *maxWindow) followStretch(warmStep course.Reading) {
+	s, isOver := &w.stretch, w.all.Estimate.Mean() > w.Share
+	s.warm.Add(warmStep)
 	switch {
-	case !w.isAbove():
-		w.aboveFrom = time.Time{}
-		return
-	case w.aboveFrom.IsZero():
-		w.aboveFrom, w.badWhileAbove = w.at, w.all.Estimate.Sum
+	case isOver && !w.isAbove():
+		*s = stretch{from: w.at, dippedAt: w.at, warm: w.warm}
+	case isOver:
+	case w.isAbove() && w.IsLuckyDip(s.warm.Estimate, w.all.Estimate):
+		s.dippedAt, s.warm.Span = w.at, w.all.Span
+		w.all = s.warm
 	default:
-		w.badWhileAbove += lastBad
+		*s = stretch{}
+		return
 	}
-	w.all.Lasted = w.at.Sub(w.aboveFrom)
+	w.all.Lasted = w.at.Sub(s.from)
 	w.warm.Lasted = w.all.Lasted
+	s.hasStayed = s.hasStayed || w.isLongEnough()
+	s.isProven = s.isProven || w.isWarmPartExceeded()
 }
 
-func (w *maxWindow) isAbove() bool { return w.all.Estimate.Mean() > w.Share }
+// isLongEnough needs some bad requests, because two or three keep the window of a quiet service above a limit for minutes.
+// The time before a dip counts only if they are too many for chance.
+func (w *maxWindow) isLongEnough() bool {
+	since, level := w.stretch.dippedAt, w.stretch.warm.Estimate
+	if w.IsClearlyAbove(level) {
+		since = w.stretch.from
+	}
+	return min(w.at.Sub(since), w.warm.Span).Seconds() >= windowsToStay*w.Window.Seconds() && level.Sum >= course.MinRequests
+}
+
+func (w *maxWindow) isWarmPartExceeded() bool { return w.Weigh(w.warm) == course.Exceeded }
+
+func (w *maxWindow) isAbove() bool { return !w.stretch.from.IsZero() }
+
+// isSurelyAbove needs no estimate. It is false for nil.
+func (w *maxWindow) isSurelyAbove() bool { return w != nil && w.all.Sure.Mean() > w.Share }
 
 // isExceeded is for the claim of a judge that has its own standard of proof.
 func (w *maxWindow) isExceeded() bool { return w.IsExceeded(w.all, w.all.Sure) }
 
 // standing leaves out a cold start, unless a test that tolerates one has proven the limit broken.
 // It is never an estimate, because that is a claim of its own: see breach.
-func (w *maxWindow) standing(isProven bool) course.Standing {
+func (w *maxWindow) standing() course.Standing {
 	switch {
 	case !w.isAbove():
 		return course.Kept
-	case isProven, w.Weigh(w.warm) == course.Exceeded:
+	case w.stretch.isProven && w.isExceeded():
 		return course.Exceeded
 	}
 	return course.Unsure
@@ -122,21 +154,17 @@ func (w *maxWindow) standing(isProven bool) course.Standing {
 // isMeasured is false if the histogram has no bucket that tells whether the limit is kept.
 func (w *maxWindow) isMeasured(now time.Time) bool { return now.Sub(w.at) < w.Window }
 
-// stays needs some bad requests, because two or three keep the window of a quiet service above a limit for minutes.
-func (w *maxWindow) stays() bool {
-	lasted := min(w.all.Lasted, w.warm.Span)
-	return lasted.Seconds() >= windowsToStay*w.Window.Seconds() && w.badWhileAbove >= course.MinRequests && w.IsExceeded(w.all, w.all.Estimate)
-}
+func (w *maxWindow) stays() bool { return w.stretch.hasStayed && w.IsExceeded(w.all, w.all.Estimate) }
 
 // isInBucket reports whether the quantile lies in the bucket that holds the limit.
 func (w *maxWindow) isInBucket() bool {
 	allowed := w.Share * w.all.Sure.Count
-	return w.all.Sure.Sum <= allowed && w.inOrAboveBucket > allowed
+	return w.all.Sure.Sum <= allowed && w.all.Possible > allowed
 }
 
 // describeEstimate is for a quantile that isInBucket.
 func (w *maxWindow) describeEstimate() string {
-	within := (w.inOrAboveBucket - w.Share*w.all.Sure.Count) / (w.inOrAboveBucket - w.all.Sure.Sum)
+	within := (w.all.Possible - w.Share*w.all.Sure.Count) / (w.all.Possible - w.all.Sure.Sum)
 	value, side := w.bucket.Low+within*(w.bucket.High-w.bucket.Low), ", below your limit of "
 	if w.isAbove() {
 		side = percentile.AboveLimit
@@ -179,7 +207,7 @@ func (w *maxWindow) breach(last rules.Evaluation) (b guard.Breach, exists bool) 
 		PromQL: last.PromQL, Startup: last.Startup, Figures: last.Figures, Control: last.Control,
 	})
 	witness := maxWitness(w.atMax())
-	b = guard.Breach{Focus: c.focusAt(w.Edge), Since: w.aboveFrom, Witness: &witness, IsUnproven: !w.stays()}
+	b = guard.Breach{Focus: c.focusAt(w.Edge), Since: w.stretch.from, Witness: &witness, IsUnproven: !w.stays()}
 	if w.isInBucket() {
 		witness.Standing, b.Focus.Edge = course.Estimated, cmp.Or(w.bucket.Low, w.Edge)
 		f.Reason = w.describeEstimate()

@@ -1,10 +1,12 @@
 package course
 
 import (
+	"math"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"gonum.org/v1/gonum/mathext"
 )
 
 // Max is a limit that a plan writes for errors or latency.
@@ -20,8 +22,15 @@ type Max struct {
 type Reading struct {
 	// Sure counts up to the end of the bucket that holds the limit. Estimate interpolates within that.
 	Sure, Estimate picture.Level
+	// Possible are the requests in that bucket, or above it.
+	Possible float64
 	// Span is how long it has counted, and Lasted for how long it has been above the limit.
 	Span, Lasted time.Duration
+}
+
+// Add leaves the times alone.
+func (r *Reading) Add(more Reading) {
+	r.Sure, r.Estimate, r.Possible = r.Sure.Plus(more.Sure), r.Estimate.Plus(more.Estimate), r.Possible+more.Possible
 }
 
 // Standing is where some requests are beside a Max.
@@ -37,9 +46,7 @@ const (
 
 // Weigh says where a reading stands.
 func (m Max) Weigh(r Reading) Standing {
-	isClear := func(l picture.Level) bool {
-		return m.IsExceeded(r, l) && Scale{Measure: picture.Errors, Usual: m.Share, Trouble: l.Mean()}.Suffers(l)
-	}
+	isClear := func(l picture.Level) bool { return m.IsExceeded(r, l) && m.IsClearlyAbove(l) }
 	switch {
 	case isClear(r.Sure):
 		return Exceeded
@@ -49,6 +56,16 @@ func (m Max) Weigh(r Reading) Standing {
 		return Unsure
 	}
 	return Kept
+}
+
+// IsClearlyAbove reports whether the bad requests are too many for chance.
+func (m Max) IsClearlyAbove(l picture.Level) bool {
+	return Scale{Measure: picture.Errors, Usual: m.Share, Trouble: l.Mean()}.Suffers(l)
+}
+
+// IsLuckyDip reports whether a version that is above the limit on the whole can have such a window by chance.
+func (m Max) IsLuckyDip(whole, window picture.Level) bool {
+	return whole.Mean() > m.Share && mathext.GammaIncRegComp(math.Floor(window.Sum)+1, whole.Mean()*window.Count) > byChance
 }
 
 // IsExceeded takes a level of the reading. Its bad requests so far must be too many for a whole window.

@@ -54,7 +54,7 @@ func withinMax(c *Case) *Limit {
 	if c.AtMax.Standing != course.Kept {
 		return nil
 	}
-	return limit(Remark, "That is worse than before, but within %s.", describeMax(c.AtMax.Max))
+	return limit(Remark, "That is worse than before, but the last %s as a whole are within %s.", rules.Duration(c.AtMax.Window), describeMax(c.AtMax.Max))
 }
 
 // nearMax waits for a value that is above the limit only briefly, or by chance.
@@ -62,7 +62,7 @@ func nearMax(c *Case) *Limit {
 	if c.AtMax.Standing != course.Unsure {
 		return nil
 	}
-	return limit(Watch, "It isn't clear yet whether that exceeds %s.", describeMax(c.AtMax.Max))
+	return limit(Watch, "It isn't clear yet whether that exceeds %s over %s.", describeMax(c.AtMax.Max), rules.Duration(c.AtMax.Window))
 }
 
 // estimatedMax finds a quantile in the bucket that holds the limit. Its requests may all be faster than that.
@@ -82,7 +82,12 @@ func describeMax(m course.Max) string {
 	if m.Edge > 0 {
 		level = FormatEdge(m.Edge)
 	}
-	return "your limit of " + level + " over " + rules.Duration(m.Window).String()
+	return "your limit of " + level
+}
+
+// IsInherited reports whether trouble from before the deployment explains a breach.
+func IsInherited(e rules.Evaluation) bool {
+	return e.Attribution.Cause == rules.CauseAffectsAllVersions && aboutBefore.isIn(e.Reasoning)
 }
 
 // IsOnlyWithinMax reports whether nothing but the plan's limit lets a regression pass. The reasoning may be nil.

@@ -88,7 +88,7 @@ type LeftPage struct {
 	At    time.Time `json:"at"`
 	Rule  string    `json:"rule"`
 	Level float64   `json:"level"`
-	// IsOfOldLimit says that the rule's limit was exceeded before that release too.
+	// IsOfOldLimit says that the rule's limit was exceeded before that release too. The page then stands only for that, but for any time.
 	IsOfOldLimit bool `json:"old_limit,omitempty"`
 }
 

@@ -82,3 +82,41 @@ func TestOneSpikeDoesNotDoubleTheBakeButRepeatedOnesDoNotPass(t *testing.T) {
 		}
 	}
 }
+
+func TestALimitThatCannotBeMeasuredLeavesTheComparisonInCharge(t *testing.T) {
+	runInParallel(t, false)
+	for _, h := range []histogramShape{{edges: nil}, {edges: fineEdges}} {
+		series := "load 15s from -1h\n" + h.series("1.0", "x240 stale", []timedRoute{{"/", 600, 0.07}}) + h.serve("1.1", 15, []timedRoute{{"/", 600, 24}})
+		requirePass(t, withEditionRule("kind = 'latency', max = '20s', min_requests = 50"), series+"announce 1.1 by=ana\nadvance 12m\nexpect rollback 1.0")
+	}
+}
+
+func TestALuckyWindowPassesNoVersionThatIsAboveTheLimit(t *testing.T) {
+	runInParallel(t, false)
+	// 4% fail, and then none for a window, which a service this quiet has by chance.
+	series := loadRequests("1.0", 600, 600, 6, 0) + `load 30s
+  http_requests_total{job="shop", version="1.1", code="200"} 0+6x200
+  http_requests_total{job="shop", version="1.1", code="500"} 0+0.25x50 12.5x11 12.5+0.25x140
+`
+	plan := strings.Replace(presetPlanTOML, `"6m"`, `"30m"`, 1) + withEditionRule("kind = 'error-rate', max = '2%', window = '5m'")
+	script := "test t\npassed 1.0\n" + series + "announce 1.1 by=ana\nadvance 33m\nexpect no message \"passed\"\nexpect no message \"No rule is breached\"\nexpect message to=team-chat"
+	if got := runOneTest(t, plan, script); !strings.HasPrefix(got, "passed") {
+		t.Error(got)
+	}
+}
+
+func TestAnExceededLimitPagesOnceButHidesNoNewTrouble(t *testing.T) {
+	runInParallel(t, false)
+	plan := strings.Replace(presetPlanTOML, "reversible = true", "reversible = false", 1) + edition +
+		"authority = [{ decide = 'auto' }]\nrule = [{ kind = 'error-rate', max = '2%', window = '2m' }]"
+	fix := "test t\npassed 1.0\n" + loadRequests("1.0", 60, 60, 920, 80) + loadRequests("1.1", 0, 40, 940, 60) + "announce 1.1 by=ana\nadvance 40m\nexpect pages 1\n"
+	healed := strings.ReplaceAll(loadRequests("1.1", 0, 120, 999, 1), `instance="1.1"`, `instance="healed"`) + "advance 2h\n"
+	for name, rest := range map[string]string{
+		"a second fix":  loadRequests("1.2", 0, 40, 960, 40) + "announce 1.2 by=ana\nadvance 20m\nexpect outcome left\nexpect pages 0",
+		"a new problem": healed + loadRequests("1.2", 0, 40, 940, 60) + "announce 1.2 by=ana\nadvance 20m\nexpect pages 1",
+	} {
+		if got := runOneTest(t, plan, fix+rest); !strings.HasPrefix(got, "passed") {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}

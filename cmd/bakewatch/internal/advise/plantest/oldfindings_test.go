@@ -44,3 +44,10 @@ func TestOldFindingsPageOnceAndHideNothing(t *testing.T) {
 	requirePass(t, withRule(scanRule), past+loadRequests("1.1", 0, 5, 240, 60)+"announce 1.1 by=ana\nadvance 5m\nexpect rollback 1.0\n"+
 		"expect message \"20% of requests fail\" to=team-chat\n"+loadRequests("1.0", 0, 20, 300, 0)+"advance 10m\nexpect message \"has recovered\"")
 }
+
+func TestOldFindingsMakeNoRollbackSkipAVersion(t *testing.T) {
+	runInParallel(t, false)
+	requirePass(t, withRule(scanRule), loadRequests("1.0", 60, 60, 300, 0)+loadFindings("1.0", 3)+loadFindings("1.1", 3)+
+		loadRequests("1.1", 0, 30, 300, 0)+"announce 1.1 by=ana\nadvance 30m\n"+
+		loadFindings("1.2", 3)+loadRequests("1.2", 0, 20, 240, 60)+"announce 1.2 by=ana\nadvance 7m\nexpect rollback 1.1")
+}
