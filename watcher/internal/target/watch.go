@@ -89,12 +89,13 @@ const (
 
 func (w Watch) weigh(spec rules.RuleSpec, e rules.Evaluation) finding {
 	isInherited := e.Attribution.Cause == rules.CauseAffectsAllVersions
+	mayBeOldFindings := spec.AsksWithoutOldScan && e.Verdict == rules.VerdictBreached && e.MaxPower < rules.PowerAuto
 	switch {
 	case e.Verdict == rules.VerdictHealthy, e.Verdict == rules.VerdictBlind, e.Sign == serving.SignRemembers:
 		return nothing
 	case guard.HasEnded(e.Reasoning) && !e.Reasoning.ComesBack:
 		return nothing
-	case guard.HasOtherCause(e.Reasoning), e.Sign == guard.SignOldFindings, isInherited && !w.FollowsHarm:
+	case guard.HasOtherCause(e.Reasoning), e.Sign == guard.SignOldFindings, mayBeOldFindings, isInherited && !w.FollowsHarm:
 		return otherCause
 	case e.Verdict != rules.VerdictBreached:
 		return w.weighUnproven(spec, e)

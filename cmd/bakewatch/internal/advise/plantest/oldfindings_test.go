@@ -2,6 +2,7 @@ package plantest_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -50,4 +51,13 @@ func TestOldFindingsMakeNoRollbackSkipAVersion(t *testing.T) {
 	requirePass(t, withRule(scanRule), loadRequests("1.0", 60, 60, 300, 0)+loadFindings("1.0", 3)+loadFindings("1.1", 3)+
 		loadRequests("1.1", 0, 30, 300, 0)+"announce 1.1 by=ana\nadvance 30m\n"+
 		loadFindings("1.2", 3)+loadRequests("1.2", 0, 20, 240, 60)+"announce 1.2 by=ana\nadvance 7m\nexpect rollback 1.1")
+}
+
+func TestFirstScannedVersionIsATargetDespiteItsFindings(t *testing.T) {
+	runInParallel(t, false)
+	script := "test t\n" + loadRequests("1.0", 60, 90, 300, 0) + loadFindings("1.0", 3) + "announce 1.0 by=ana\nadvance 30m\nexpect outcome left\n" +
+		loadFindings("1.1", 3) + loadRequests("1.1", 0, 20, 240, 60) + "announce 1.1 by=ana\nadvance 7m\nexpect rollback 1.0"
+	if got := runOneTest(t, presetPlanTOML+withEditionRule(scanRule), script); !strings.HasPrefix(got, "passed") {
+		t.Error(got)
+	}
 }
