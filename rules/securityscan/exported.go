@@ -105,7 +105,8 @@ func (x exportedEvidence) read(got []rules.QueryResult) (s scans, err error) {
 	s.now.unscanned = s.now.counts.listUnscanned(s.before.counts, listed)
 	s.before.unscanned = s.before.counts.listUnscanned(s.now.counts, listed)
 	lacksOldScan := s.before.err != nil && rules.VerdictForError(s.before.err) == rules.VerdictNoData
-	s.countsNew = o.CountNewFindingsOnly && !(x.rule.asksWithoutOldScan && lacksOldScan)
+	countsAll := x.rule.asksWithoutOldScan && lacksOldScan
+	s.countsNew = o.CountNewFindingsOnly && !countsAll
 	if s.countsNew {
 		return s, cmp.Or(s.now.err, s.before.err)
 	}

@@ -8,9 +8,6 @@ import (
 
 const edition = "edition = '2027'\n"
 
-// passesLater allows for a bake that waits for clean windows.
-const passesLater = "announce 1.1 by=ana\nadvance 12m\nexpect outcome passed\nexpect no message to=team-chat"
-
 func withEditionRule(keys string) string { return edition + autoOrAsk + "rule = [{ " + keys + " }]" }
 
 func TestUnderTheEditionOnlyTheLimitActs(t *testing.T) {
