@@ -36,10 +36,22 @@ type Origin struct {
 	Text string `json:"text,omitempty"`
 	// Sources are in the order in which they win. They are only set on request.
 	Sources []Source `json:"-"`
-	// Notes and Outcomes come with them.
-	Notes    []Note    `json:"-"`
-	Outcomes []Outcome `json:"-"`
+	// These come with them. Functions give them out, so that they are no part of a plan's API.
+	notes    []Note
+	outcomes []Outcome
 }
+
+// WithAdvice adds what check says about the plan.
+func WithAdvice(o Origin, notes []Note, outcomes []Outcome) Origin {
+	o.notes, o.outcomes = notes, outcomes
+	return o
+}
+
+// NotesOf returns those that WithAdvice has added.
+func NotesOf(o Origin) []Note { return o.notes }
+
+// OutcomesOf returns those that WithAdvice has added.
+func OutcomesOf(o Origin) []Outcome { return o.outcomes }
 
 // Note says where a valid plan may not do what its author expects.
 type Note struct {

@@ -120,7 +120,7 @@ func printOutcomes(out terminalPrinter, plans []rules.Plan) {
 	var outcomes []planorigin.Outcome
 	services := map[planorigin.Outcome][]string{}
 	for _, plan := range plans {
-		for _, o := range plan.Origin.Outcomes {
+		for _, o := range planorigin.OutcomesOf(plan.Origin) {
 			if services[o] == nil {
 				outcomes = append(outcomes, o)
 			}
@@ -184,7 +184,7 @@ func (f configCheckResult) toJSONReport(c configCheckOptions) configCheckJSONRep
 		Problems: toProblemJSONReports(problems), Notes: toProblemJSONReports(notes), Unprotected: f.unprotected, Protection: f.protection,
 	}
 	for _, plan := range f.validPlans {
-		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan), Outcomes: plan.Origin.Outcomes}
+		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan), Outcomes: planorigin.OutcomesOf(plan.Origin)}
 		if c.explainPlans {
 			one.ResolvedPlan, one.AuthorityExplanation = &plan, configs.ExplainPlanAuthorities(plan)
 			one.Sources = plan.Origin.Sources

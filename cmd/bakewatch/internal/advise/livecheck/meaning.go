@@ -1,12 +1,13 @@
 package livecheck
 
 import (
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // NoteSurprises says where a valid plan may not do what its author expects. It needs no server.
 func NoteSurprises(p rules.Plan) (notes []Finding) {
-	for _, n := range p.Origin.Notes {
+	for _, n := range planorigin.NotesOf(p.Origin) {
 		notes = append(notes, Finding{Level: LevelNote, CheckName: "meaning", RuleName: n.Rule, Key: n.Key, Message: n.Message, Hint: n.Hint})
 	}
 	var unlisted []string
