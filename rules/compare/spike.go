@@ -13,8 +13,8 @@ import (
 const (
 	// A step of a spike has spikeFactor times the usual bad events, and spikeEvents more. Chance gives no such step.
 	spikeEvents, spikeFactor = 5, 5
-	// longestSpike is a minute, and the scrapes that straddle its ends.
-	longestSpike = 90 * time.Second
+	// longestSpike is a minute that straddles a scrape. Longer trouble must have had the time to come back.
+	longestSpike = 75 * time.Second
 	// longestSecondWindow bounds the second clean window after a spike.
 	longestSecondWindow = 5 * time.Minute
 )
@@ -23,6 +23,7 @@ const (
 type spikes struct {
 	from, until time.Duration // the version's age
 	counts      eprocess.Counts
+	wasBreach   bool
 }
 
 func (s spikes) isSingle() bool { return s.counts.Bad > 0 && s.until-s.from <= longestSpike }
@@ -41,11 +42,14 @@ func (e *evidence) addToSpikes(step eprocess.Counts) {
 
 // allowForSpike lets the bake wait for the retrial of a single spike, instead of being extended. Afterwards the pass names it.
 func (e *evidence) allowForSpike(result *guard.Finding) {
+	e.spikes.wasBreach = e.spikes.wasBreach || result.SequentialTest.EValue >= e.requiredEValue()
 	if !e.spikes.isSingle() || result.Sign != "" {
 		return
 	}
-	switch {
-	case result.BakeEndVerdictIfInconclusive == rules.VerdictInconclusive:
+	switch isHeldBack := result.BakeEndVerdictIfInconclusive == rules.VerdictInconclusive; {
+	case isHeldBack && e.spikes.wasBreach: // the guards follow it, and say when its question ends
+		e.retrial.isDueForSpike = true
+	case isHeldBack:
 		e.retrial.isDueForSpike = true
 		result.Sign = rules.SignDoubt
 	case mayPass(result):

@@ -71,8 +71,9 @@ func TestOneSpikeDoesNotDoubleTheBakeButRepeatedOnesDoNotPass(t *testing.T) {
 	runInParallel(t, false)
 	plan := strings.NewReplacer(`"6m"`, `"30m"`, `"30s"`, `"15s"`).Replace(presetPlanTOML) + autoOrAsk
 	for name, script := range map[string]string{
-		"one":      loadSpikes(80) + "advance 36m\nexpect outcome passed\nexpect message \"It had one spike\"",
-		"repeated": loadSpikes(40, 70, 100, 130, 160) + "advance 45m\nexpect no message \"passed\"",
+		"one":                   loadSpikes(80) + "advance 36m\nexpect outcome passed\nexpect message \"It had one spike\"",
+		"one that was a breach": loadSpikes(80, 81, 82, 83) + "advance 36m\nexpect outcome passed\nexpect message \"It had one spike\"",
+		"repeated":              loadSpikes(40, 70, 100, 130, 160) + "advance 45m\nexpect no message \"passed\"",
 	} {
 		if got := runOneTest(t, plan, "test t\npassed 1.0\n"+script); !strings.HasPrefix(got, "passed") {
 			t.Errorf("%s: %s", name, got)
