@@ -96,8 +96,10 @@ func TestALuckyWindowPassesNoVersionThatIsAboveTheLimit(t *testing.T) {
   http_requests_total{job="shop", version="1.1", code="200"} 0+6x200
   http_requests_total{job="shop", version="1.1", code="500"} 0+0.25x50 12.5x11 12.5+0.25x140
 `
-	plan := strings.Replace(presetPlanTOML, `"6m"`, `"30m"`, 1) + withEditionRule("kind = 'error-rate', max = '2%', window = '5m'")
-	script := "test t\npassed 1.0\n" + series + "announce 1.1 by=ana\nadvance 33m\nexpect no message \"passed\"\nexpect no message \"No rule is breached\"\nexpect message to=team-chat"
+	// The plan only asks, so the version is still live when the dip comes.
+	plan := strings.Replace(presetPlanTOML, `"6m"`, `"30m"`, 1) + edition +
+		"authority = [{ decide = 'ask' }]\nrule = [{ kind = 'error-rate', max = '2%', window = '5m' }]"
+	script := "test t\npassed 1.0\n" + series + "announce 1.1 by=ana\nadvance 33m\nexpect no message \"passed\"\nexpect no message \"No rule is breached\"\nexpect verdict error-rate breached"
 	if got := runOneTest(t, plan, script); !strings.HasPrefix(got, "passed") {
 		t.Error(got)
 	}
