@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -89,6 +90,10 @@ type Message struct {
 	PlanLinkLabels []string `json:"-"`
 	// WatchesAlerts means that one of the team's own alerts may be the reason, so the message must not mute any.
 	WatchesAlerts bool `json:"-"`
+	// Rank is for chats that take less than all.
+	Rank paging.Rank `json:"-"`
+	// Alert tells a pager what to do with the message. If it is zero, the pager goes by IncidentState.
+	Alert paging.Alert `json:"-"`
 	// Plot shows the breached rule; nil: there is none.
 	Plot *Image `json:"-"`
 
@@ -124,6 +129,25 @@ type MessageQuestion struct {
 	CanRollBackWithoutAnswer bool `json:"auto_rollback,omitempty"`
 	// AutoRollbackExpectedAt is when it does if the breach goes on; zero: that isn't known.
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`
+
+	// Summary becomes the lines of the message that people get, and its former lines become Details. Notes follow the link.
+	Summary []string `json:"-"`
+	Details []string `json:"details,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
+}
+
+// HasSummary is true for a question whether to roll back. It is false for nil.
+func (q *MessageQuestion) HasSummary() bool { return q != nil && len(q.Summary) > 0 }
+
+// ListNotes returns what people read between the link and the commands.
+func (q *MessageQuestion) ListNotes() []string {
+	switch {
+	case q == nil:
+		return nil
+	case len(q.Notes) > 0:
+		return q.Notes
+	}
+	return []string{q.DescribeVoting()}
 }
 
 // AnswerOption is a possible answer: roll-back, keep or looking.
@@ -154,7 +178,11 @@ type IncidentNotifier interface {
 
 // PlainText returns the message as lines: the title, the reasons and the answers.
 func (m Message) PlainText() string {
-	return strings.Join(slices.Concat([]string{m.Title}, m.Lines, m.Question.DescribeAnswers()), "\n")
+	var notes []string
+	if m.Question != nil && len(m.Question.Details) > 0 { // or the lines have all that
+		notes = m.Question.Notes
+	}
+	return strings.Join(slices.Concat([]string{m.Title}, m.Lines, notes, m.Question.DescribeAnswers()), "\n")
 }
 
 // DescribeVoting says who must answer, by when, and what happens otherwise.

@@ -10,6 +10,7 @@ import (
 	"text/template"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -23,10 +24,14 @@ type MessageTemplate struct {
 type CommonChannelOptions struct {
 	Template      MessageTemplate `toml:"template" json:"template,omitzero" doc:"Your own texts instead of Bakewatch's."`
 	RecipientName string          `toml:"person" json:"person,omitempty" doc:"The only recipient, a [person.NAME] with link = true. Questions then contain a link to answer."`
+	Messages      paging.Filter   `toml:"messages" json:"messages,omitempty" doc:"What it gets where it is listed under chat. results leaves out progress, such as that a watch began. problems also leaves out passes. Default: results for a chat without threads in edition 2027, otherwise all."`
 }
 
 // Check checks the options.
 func (o *CommonChannelOptions) Check() error { return o.Template.Check() }
+
+// ChatFilter returns what the channel gets as a chat.
+func (o *CommonChannelOptions) ChatFilter() paging.Filter { return o.Messages }
 
 // OnlyRecipient returns the only person whom the channel reaches; empty if that is unknown.
 func (o *CommonChannelOptions) OnlyRecipient() string { return o.RecipientName }

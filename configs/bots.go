@@ -44,6 +44,8 @@ func ExplainQuorumsForCI(p rules.Plan) (lines []string) {
 func describeQuorumForCI(p rules.Plan, needs map[string]int) string {
 	text, raised := rules.DescribeRequiredVotes(needs), rules.RaiseRequiredVotes(needs, p.PeopleByGroup)
 	switch {
+	case p.WaivesExtraVote:
+		return text + "."
 	case slices.ContainsFunc(slices.Collect(maps.Keys(needs)), func(group string) bool { return p.OnCallScheduleByGroup[group] != "" || p.PeopleByGroup[group] == nil }):
 		text += ". Keeping a version takes one more of each group if its deployer is unknown, and that many are on call."
 	case maps.Equal(raised, needs):

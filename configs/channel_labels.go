@@ -10,7 +10,7 @@ import (
 )
 
 // alertLabelPlaceholders are those that a channel of the kind alertmanager fills in.
-var alertLabelPlaceholders = []string{"$owner", "$service", "$environment"}
+var alertLabelPlaceholders = []string{"$owner", "$service", "$environment", "$namespace"}
 
 var anyPlaceholder = regexp.MustCompile(`\$[A-Za-z_]\w+|` + foreignPlaceholder.String())
 

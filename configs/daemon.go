@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/login"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -25,6 +26,8 @@ type DaemonConfig struct {
 	KnownEnvironments []string `toml:"environments" doc:"All your environments. In any other, the policies of all environments apply."`
 	Bots              []string `toml:"bots" doc:"Names under which pipelines deploy. For these, the release's authors count as its deployers."`
 	ArmGroupNames     []string `toml:"arm_groups" doc:"Groups that may arm rollbacks, or disarm them for more than 4h. Default: all groups."`
+
+	WaivesExtraVote bool `toml:"waive_extra_vote" doc:"Don't demand one more vote to keep, accept or cancel a version whose deployer is unknown. An unnamed deployer can then keep their own release. Approvals still need that vote."`
 
 	PlanDefaults                      DefaultablePlanSettings    `toml:"defaults" doc:"Defaults for all plans. Rules, rollback and authority belong in a template."`
 	NATS                              NATSConfig                 `toml:"nats" doc:"Event bus and journal. Embedded unless url is set."`
@@ -87,6 +90,14 @@ type ChannelOrExecutorConfig struct {
 	Kind                 rules.ComponentKind
 	Options              rules.ComponentOptions
 	CommonChannelOptions rules.ComponentOptions // only for channels
+}
+
+// ChatFilter returns what a channel gets where it is listed under chat.
+func (c ChannelOrExecutorConfig) ChatFilter() paging.Filter {
+	if common, has := c.CommonChannelOptions.(interface{ ChatFilter() paging.Filter }); has {
+		return common.ChatFilter()
+	}
+	return paging.All
 }
 
 // NATSConfig is the connection to the event bus and the journal.

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/internal/planorigin"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // editionName is the year of a set of defaults. Only this file knows what one means.
@@ -37,15 +39,25 @@ const (
 	inPlan     rowPlace = ""
 	inScanRule rowPlace = "security-scan" // a rule's place is its kind
 	inHTTP     rowPlace = "http"          // of the config file
+
+	inPagerDuty    rowPlace = "pagerduty" // a channel's place is its kind too
+	inAlertmanager rowPlace = "alertmanager"
+	inChat         rowPlace = "chat without threads" // of any kind
 )
 
 var editionRows = []editionRow{
 	{"2027", inPlan, "pace", "quick"},
 	{"2027", inPlan, "merge_rules", true},
 	{"2027", inPlan, "max_decides", true},
+	{"2027", inPlan, "page_on_harm", true},
+	{"2027", inPlan, "page_once", true},
 	{"2027", inScanRule, "new_only", true},
 	{"2027", inScanRule, "ask_without_old_scan", true},
 	{"2027", inHTTP, "guard_ready", true},
+	{"2027", inChat, "messages", "results"},
+	{"2027", inPagerDuty, "alert_on_rollback", true},
+	{"2027", inAlertmanager, "name_by_severity", true},
+	{"2027", inAlertmanager, "keep_outage_critical", true},
 }
 
 // editionOf is empty for a table without the line, or with one that decoding will refuse.
@@ -77,6 +89,15 @@ func withDaemonRows(root strict.Table) strict.Table {
 		return root
 	}
 	return root.WithSubtable(key, root.Subtable(key).WithDefaults(edition.defaultsIn(inHTTP), edition.String()))
+}
+
+// withChannelRows takes the table of a channel, and the default options of its kind.
+func (e editionName) withChannelRows(t strict.Table, kind string, options rules.ComponentOptions) strict.Table {
+	place := rowPlace(kind)
+	if chat, isChat := options.(paging.Chat); isChat && !slices.ContainsFunc(chat.KeysOfThreads(), t.HasKey) {
+		place = inChat
+	}
+	return t.WithDefaults(e.defaultsIn(place, t), e.String())
 }
 
 // applyEdition comes after the plan's team and template. Their line outranks that of the config file.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,6 +21,7 @@ const edition2026, edition2027 = "edition = '2026'\n", "edition = '2027'\n"
 // formerDefaults are what a file without an edition means, for ever.
 var formerDefaults = map[string]string{
 	"pace": `"patient"`, "merge_rules": "false", "max_decides": "false", "new_only": "false", "ask_without_old_scan": "false", "guard_ready": "false",
+	"page_on_harm": "false", "page_once": "false", "messages": `"all"`, "alert_on_rollback": "false", "name_by_severity": "false", "keep_outage_critical": "false",
 }
 
 // editionFiles has a place for the key of each row.
@@ -35,11 +37,12 @@ func (f editionFiles) load(t *testing.T, edition string) string {
 	t.Helper()
 	folder := t.TempDir()
 	writeFiles(t, folder, map[string]string{
-		"bakewatch.toml": edition + minimalDaemonTOML + "[http]\n" + f["http"],
+		"bakewatch.toml": edition + minimalDaemonTOML + "[http]\n" + f["http"] + "[channel.a]\nuse = 'chat'\n" + f["chat without threads"] +
+			"[channel.b]\nuse = 'pagerduty'\n" + f["pagerduty"] + "[channel.c]\nuse = 'alertmanager'\n" + f["alertmanager"],
 		"plans/a.toml": planHeaderTOML + f[""] + "preset = 'prometheus-http'\n" + versionSelectSectionTOML + notifySectionTOML +
 			"[[rule]]\nkind = 'error-rate'\nmax = '2%'\n[[rule]]\nkind = 'security-scan'\n" + f["security-scan"],
 	})
-	d, problems := configs.LoadDaemonConfig(filepath.Join(folder, "bakewatch.toml"), newCatalogWithFakeIntegrations())
+	d, problems := configs.LoadDaemonConfig(filepath.Join(folder, "bakewatch.toml"), newCatalogWithEditionChannels())
 	if d == nil {
 		t.Fatal(problems)
 	}
@@ -53,7 +56,54 @@ func (f editionFiles) load(t *testing.T, edition string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("%s %+v", stored, d.HTTP)
+	return fmt.Sprintf("%s %+v %s %+v %+v", stored, d.HTTP, cmp.Or(d.Channels["a"].ChatFilter(), paging.All), d.Channels["b"].Options, d.Channels["c"].Options)
+}
+
+// The real options are above this package. Those of the command's tests have the real keys.
+type (
+	fakeChatOptions struct {
+		Token string `toml:"token_env" doc:"gives it threads"`
+	}
+	fakeCommonOptions struct {
+		Messages paging.Filter `toml:"messages" doc:"what it gets"`
+	}
+	fakePagerOptions struct {
+		AlertsOnRollback    bool `toml:"alert_on_rollback" doc:"a row"`
+		NamesBySeverity     bool `toml:"name_by_severity" doc:"a row"`
+		KeepsOutageCritical bool `toml:"keep_outage_critical" doc:"a row"`
+	}
+)
+
+func (*fakeChatOptions) Check() error                  { return nil }
+func (*fakeChatOptions) KeysOfThreads() []string       { return []string{"token_env"} }
+func (*fakeCommonOptions) Check() error                { return nil }
+func (o *fakeCommonOptions) ChatFilter() paging.Filter { return o.Messages }
+func (*fakePagerOptions) Check() error                 { return nil }
+
+func newCatalogWithEditionChannels() configs.ComponentCatalog {
+	c, newPager := newCatalogWithFakeIntegrations(), func() rules.ComponentOptions { return &fakePagerOptions{} }
+	c.NewCommonChannelOptions = func() rules.ComponentOptions { return &fakeCommonOptions{} }
+	c.ChannelKinds = append(c.ChannelKinds,
+		rules.ComponentKind{Name: "chat", NewDefaultOptions: func() rules.ComponentOptions { return &fakeChatOptions{} }},
+		rules.ComponentKind{Name: "pagerduty", NewDefaultOptions: newPager}, rules.ComponentKind{Name: "alertmanager", NewDefaultOptions: newPager})
+	return c
+}
+
+func TestOnlyChatsWithoutThreadsGetQuieter(t *testing.T) {
+	t.Parallel()
+	d, problems := configs.ParseDaemonConfig("bakewatch.toml", []byte(edition2027+minimalDaemonTOML+`[channel]
+plain   = { use = "chat" }
+threads = { use = "chat", token_env = "A" }
+written = { use = "chat", token_env = "A", messages = "problems" }
+hook    = { use = "webhook", url = "https://hook.example" }`), newCatalogWithEditionChannels())
+	if d == nil {
+		t.Fatal(problems)
+	}
+	for name, want := range map[string]paging.Filter{"plain": paging.Results, "threads": "", "written": paging.Problems, "hook": "", "log": ""} {
+		if got := d.Channels[name].ChatFilter(); got != want {
+			t.Errorf("%s gets %q, want %q", name, got, want)
+		}
+	}
 }
 
 func TestAnEditionIsNothingButItsKeys(t *testing.T) {

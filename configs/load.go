@@ -152,6 +152,9 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 			t.AddError("use", `the name "log" is reserved for Bakewatch's own log`, "choose another name")
 		}
 		options, common := kind.NewDefaultOptions(), newCommonOptions()
+		if key == "channel" {
+			t = editionOf(root).withChannelRows(t, kind.Name, options)
+		}
 		t.Decode(&struct {
 			Use string `toml:"use"`
 		}{}, options, common)

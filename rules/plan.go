@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/internal/planorigin"
 )
 
@@ -87,6 +88,9 @@ type Plan struct {
 	// HasOwnRollbackBudget means that the plan sets its budget, and not the daemon's file.
 	HasOwnRollbackBudget bool                 `json:"own_budget,omitempty"`
 	NotificationChannels NotificationChannels `json:"notify"`
+	Paging               paging.Choices       `json:"paging,omitzero"`
+	// WaivesExtraVote is waive_extra_vote of the daemon's file.
+	WaivesExtraVote bool `json:"waive_extra_vote,omitempty"`
 	// Ready is nil if the plan has only the defaults.
 	Ready *ReadySpec `json:"ready,omitempty"`
 	// Origin says where its values come from, and whether a mistake keeps it from acting without people.

@@ -38,7 +38,11 @@ func TestMessagesForEachAudienceMatchGoldenFile(t *testing.T) {
 				assertFitsAudience(t, c.name, adapted)
 			}
 		}
-		if chat := messages.AdaptToAudience(m, actions.AudienceChat, entries[len(entries)-1]); chat.PlainText() != m.PlainText() || chat.Audience != actions.AudienceChat {
+		chat := messages.AdaptToAudience(m, actions.AudienceChat, entries[len(entries)-1])
+		if chat.Question.HasSummary() {
+			chat.Lines = chat.Question.Details
+		}
+		if chat.Title != m.Title || !slices.Equal(chat.Lines, m.Lines) || chat.Audience != actions.AudienceChat {
 			t.Errorf("%s: the chat doesn't get the whole message", c.name)
 		}
 		text.WriteString("\n")

@@ -273,6 +273,8 @@ type NotificationDelivery struct {
 	NotifiedEntrySeq uint64           `json:"about"` // sequence of the entry that the notification is about
 	Receipt          string           `json:"receipt,omitempty"`
 	FailureReason    string           `json:"failed,omitempty"` // empty if it was delivered
+	// IsLeftOut is set for a chat that doesn't want to hear that a watch has opened. It has no receipt.
+	IsLeftOut bool `json:"left_out,omitempty"`
 	// IsAboutCandidate is set for a failure that can wait, like the release that it is about.
 	IsAboutCandidate bool `json:"about_candidate,omitempty"`
 }

@@ -1,16 +1,45 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 // minForecastShift is how much the expected time must change until the journal records it. People see minutes.
 const minForecastShift = time.Minute
+
+// decideRulingOnRound takes into account that a new question keeps the watch open, so that a calendar may end in time.
+func (l Lane) decideRulingOnRound(in LaneInput) authority.Ruling {
+	w, c := l.OpenWatch, l.rulingInput(in, in.EvaluationRound.Evaluations)
+	ruling := authority.DecideRulingOnBreaches(c)
+	deadline := in.Now.Add(time.Duration(ruling.MatchedAuthority.VoteTimeout))
+	opensQuestion := ruling.Power == rules.PowerAsk && w.Ruling.Power < rules.PowerAsk
+	if opensQuestion && deadline.After(c.WatchEndsAt) {
+		c.WatchEndsAt = deadline
+		return authority.DecideRulingOnBreaches(c)
+	}
+	return ruling
+}
+
+// findEarliestEnd returns until when a watch with a breach is sure to stay open.
+func (w *Watch) findEarliestEnd(now time.Time) time.Time {
+	end := cmp.Or(w.BakeEndsAt(), now.Add(time.Duration(w.Plan.BakeDuration)))
+	if w.Question == nil {
+		return end
+	}
+	deadline, runs := w.Question.CurrentLevelDeadline()
+	if !runs {
+		deadline = w.firstDeliveryDeadline()
+	}
+	return slices.MaxFunc([]time.Time{end, deadline}, time.Time.Compare)
+}
 
 // newAutoRollbackRescheduledNote records a new forecast for the current ruling, so that older messages can be edited.
 // It has a text, and so a message, only if a rollback that was announced doesn't come.
@@ -27,7 +56,8 @@ func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling, at time.
 	}
 	switch {
 	case isOverdue && !e.IsLull:
-		e.Text = strings.TrimSpace("Bakewatch hasn't rolled back as announced, and the trouble goes on. " + now.Describe(authority.FormatTimeInUTC))
+		now.ExpectedAt = time.Time{}
+		e.Text = strings.TrimSpace("Bakewatch hasn't rolled back as announced, and the trouble goes on. " + attention.DescribeForecast(now, at))
 	case !wasTimeKnown, isTimeKnown, e.IsLull && w.wasForecastRevoked: // trouble that dies away seems to end several times
 		return e, true
 	case e.IsRollbackOff:
@@ -42,6 +72,8 @@ func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling, at time.
 }
 
 func applyAutoRollbackForecast(w *Watch, e Entry) {
+	isOverdue := w.told.IsRollbackOverdue(e.At) && !e.IsLull
+	w.hasBrokenPromise = w.hasBrokenPromise || isOverdue
 	w.wasForecastRevoked = w.wasForecastRevoked || e.Text != ""
 	if e.AutoRollbackForecast != nil {
 		w.Ruling = new(*w.Ruling)

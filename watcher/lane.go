@@ -91,6 +91,7 @@ type Watch struct {
 	OpenQuestionRefusedVotes   []RefusedVote // on the open question
 	OpenQuestionReminders      []Reminder    // of the open question
 	HasRecoveredDuringQuestion bool          // recovered while the question is open
+	hasBrokenPromise           bool          // a rollback is overdue that a page had announced
 	wasForecastRevoked         bool          // chat was told that an announced rollback is put off
 	told                       attention.Told
 	leftBefore                 attention.LeftPage

@@ -27,9 +27,12 @@ func newsOf(w *Watch, e Entry) attention.News {
 	n := attention.News{
 		Seq: e.Seq, At: e.At, HasChat: len(w.Plan.NotificationChannels.ChatChannels) > 0, RollbackAt: r.ExpectedAutoRollback.ExpectedAt, MayRollBack: true,
 		HarmGoesOn: true, MissesWork: slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.Sign.MeansNoWork() }),
+		PagesOnce: w.Plan.Paging.Once,
 	}
 	switch {
-	case e.Kind == EntryRulingChanged && r.DecidingRuleName == "", e.Kind == EntryRollbackDecided, settlesIncident(w, e):
+	case e.Kind == EntryRollbackDecided:
+		n.Kind, n.IsKnownRollback = attention.Settled, e.RollbackDecision.IsByPeople() || hasPagedAbout(w, r)
+	case e.Kind == EntryRulingChanged && r.DecidingRuleName == "", settlesIncident(w, e):
 		n.Kind = attention.Settled
 	case e.Kind == EntryRulingChanged:
 		n.Kind, n.NeedsPerson, n.Question = attention.Ruling, attention.RulingNeedsPerson(r, w.Plan), describeTerms(r)
@@ -59,6 +62,18 @@ func newsOf(w *Watch, e Entry) attention.News {
 		n.Inherited = strings.Join(r.BreachedRuleNames, ", ")
 	}
 	return n
+}
+
+// hasPagedAbout is false if the last page was about a scan, or about less than a major outage.
+func hasPagedAbout(w *Watch, r *authority.Ruling) bool {
+	isNewOutage := !w.HasGraveHarm() && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() })
+	wasOnlyFindings := w.told.HasFindings && !w.HasGraveHarm() && !isAboutFindings(r, w.Plan)
+	return w.told.PageSeq != 0 && !isNewOutage && !wasOnlyFindings
+}
+
+// hasComeToNeedPerson is for a breach whose cause or harm has become clear, while Bakewatch still only notifies.
+func (w *Watch) hasComeToNeedPerson(r authority.Ruling) bool {
+	return w.Plan.Paging.OnHarm && attention.RulingNeedsPerson(&r, w.Plan) && !attention.RulingNeedsPerson(w.Ruling, w.Plan)
 }
 
 func isAllInherited(r *authority.Ruling, plan *rules.Plan) bool {
@@ -172,16 +187,22 @@ func withRoute(w *Watch, e Entry) Entry {
 }
 
 // findPageToLeave returns what the pager has got about a version that stays live, or zero.
-func findPageToLeave(w *Watch) attention.LeftPage {
-	if w.told.PageSeq == 0 {
+func findPageToLeave(w *Watch, closedAt time.Time) attention.LeftPage {
+	pagedAt := w.told.DeliveredAt
+	pagesAtEnd := w.Plan.Paging.OnHarm && w.leftBefore.Watch == 0 && attention.EndNeedsPerson(w.Ruling, w.Plan, w.Ruling.Evaluations)
+	switch {
+	case w.told.PageSeq != 0:
+	case pagesAtEnd:
+		pagedAt = closedAt
+	default:
 		return w.leftBefore
 	}
 	level, isKnown := badnessOfRule(w.Ruling.DecidingRuleName, w.Ruling.Evaluations)
-	if !isKnown || level.lowerIsWorse || w.told.DeliveredAt.IsZero() {
+	if !isKnown || level.lowerIsWorse || pagedAt.IsZero() {
 		return attention.LeftPage{}
 	}
 	return attention.LeftPage{
-		Watch: w.Seq, At: w.told.DeliveredAt, Rule: w.Ruling.DecidingRuleName, Level: level.value, IsOfOldLimit: isOfOldLimit(w.Ruling.DecidingEvaluation(), w.Plan),
+		Watch: w.Seq, At: pagedAt, Rule: w.Ruling.DecidingRuleName, Level: level.value, IsOfOldLimit: isOfOldLimit(w.Ruling.DecidingEvaluation(), w.Plan),
 	}
 }
 

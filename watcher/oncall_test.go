@@ -81,7 +81,7 @@ func TestFallbackGroupIsAskedWhenOnCallPeopleCannotVote(t *testing.T) {
 			}
 			message, _ := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(l.entries))
 			page := messages.AdaptToAudience(message, actions.AudiencePage, l.entries[len(l.entries)-1])
-			for _, lines := range [][]string{message.Lines, page.Lines} {
+			for _, lines := range [][]string{message.Lines, page.Question.Notes} {
 				if c.reason == "" && strings.Contains(strings.Join(lines, " "), "fallback") || c.reason != "" && !slices.Contains(lines, "Asking the fallback for oncall. "+c.reason) {
 					t.Errorf("got %q, want reason %q", lines, c.reason)
 				}

@@ -17,6 +17,9 @@ import (
 // healthyRoundsToVerify is how many consecutive rounds must be healthy to verify a rollback.
 const healthyRoundsToVerify = 4
 
+// maxWaitForProgress comes on top of the plan's `verify`. An autoscaler can keep instances coming and going for ever.
+const maxWaitForProgress = 30 * time.Minute
+
 // newWatchClosedAfterRollbackEntry returns the entry that closes the watch once its rollback
 // has failed or is verified.
 func (l Lane) newWatchClosedAfterRollbackEntry(in LaneInput) (Entry, bool) {
@@ -44,7 +47,7 @@ func (l Lane) newWatchClosedAfterRollbackEntry(in LaneInput) (Entry, bool) {
 }
 
 // newRollbackVerificationEntry records whether the service recovered. It does so as soon as that is clear, and when
-// the plan's `verify` is over at the latest.
+// the plan's `verify` is over at the latest, unless the rollback visibly goes on.
 func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	w, round := l.OpenWatch, in.EvaluationRound
 	if w == nil || w.RollbackResult == nil || round == nil || !round.VerifiesRollback || round.WatchSeq != w.Seq {
@@ -58,7 +61,8 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		live = seen.Version
 	}
 	awaitsQuery := breached == "" && in.Now.Before(w.findEndOfWaitForRanges(in.Serving))
-	hasTimeLeft := in.Now.Before(w.verificationEndsAt()) || awaitsQuery
+	isProgressing := in.Now.Before(in.Serving.ProgressEndsAt) && in.Now.Before(w.verificationEndsAt().Add(maxWaitForProgress))
+	hasTimeLeft := in.Now.Before(w.verificationEndsAt()) || awaitsQuery || isProgressing
 	isOtherVersionLive := seen.Version != "" && !w.isIntendedRollbackTarget(seen.Version)
 	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
 	found := in.Serving.Rollback

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 // maySilenceRollBack reports whether the open question has told people so.
@@ -76,7 +77,7 @@ const minReportedQuestionEndLateness = time.Minute
 
 func (l Lane) newQuestionUnansweredNote(in LaneInput) Entry {
 	w := l.OpenWatch
-	text, forecast, unseen := "No answer in time", w.Ruling.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC), l.describeUnseenBreach(in)
+	text, forecast, unseen := "No answer in time", attention.DescribeForecast(w.Ruling.ExpectedAutoRollback, in.Now), l.describeUnseenBreach(in)
 	if len(w.Question.Votes) > 0 {
 		text = "Too few votes in time"
 	}

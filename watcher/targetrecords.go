@@ -58,7 +58,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	record.HadPassed = wasHealthy && (l.Ledger.hasPassed(past.Version) || !l.Ledger.hasWatchedVersion(past.Version))
 	past.Kept = w.listKept()
 	if past.Outcome == OutcomeBreachedButLeftLive {
-		past.Page = findPageToLeave(w)
+		past.Page = findPageToLeave(w, past.ClosedAt)
 	}
 	past.DidNotServe = past.DidNotServe && (record.Harm != "" || record.NeverStarted)
 

@@ -17,6 +17,7 @@ func (w *Watch) newQuestion(r authority.Ruling, seq uint64, at time.Time) *autho
 	q := &authority.Question{
 		QuestionSeq: seq, IsVetoCountdown: r.Power == rules.PowerVeto, MatchedAuthority: r.MatchedAuthority, PolicyRequiredVotesByGroup: r.PolicyRequiredVotesByGroup, PeopleByGroup: r.AskedPeopleByGroup,
 		BarredVoters: w.barredVoters(), IsExtraVoteOnlyToKeep: r.IsExtraVoteOnlyToKeep, AskedAt: at, CurrentLevelAskedAt: at, CurrentLevelNotificationSeq: seq,
+		IsExtraVoteWaived: w.Plan.WaivesExtraVote,
 	}
 	_, q.HasUnknownName = w.Plan.IdentifyPeople(q.BarredVoters)
 	if r.AskedPeopleByGroup == nil {

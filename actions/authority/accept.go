@@ -28,7 +28,7 @@ func QuestionToKeep(c RulingInput, breach rules.Evaluation) Question {
 	clause.RequiredVotesByGroup = rules.MaxRequiredVotes(clause.RequiredVotesByGroup, required)
 	q := Question{
 		IsVetoCountdown: clause.Power == rules.PowerVeto && len(required) == 0, MatchedAuthority: clause, PolicyRequiredVotesByGroup: required,
-		PeopleByGroup: c.onCallOrPlanPeopleByGroup(), BarredVoters: c.BarredVoters,
+		PeopleByGroup: c.onCallOrPlanPeopleByGroup(), BarredVoters: c.BarredVoters, IsExtraVoteWaived: c.Plan.WaivesExtraVote,
 	}
 	_, q.HasUnknownName = c.Plan.IdentifyPeople(q.BarredVoters)
 	return q

@@ -24,6 +24,7 @@ func DecideRulingOnBreaches(c RulingInput) Ruling {
 	ruling := decideRulingNow(c)
 	if ruling.DecidingRuleName != "" && ruling.Power < rules.PowerAuto {
 		ruling.ExpectedAutoRollback = forecastAutoRollback(c)
+		ruling.addEndsOfCalendars(c)
 	}
 	if ruling.Power == rules.PowerAsk && ruling.MatchedAuthority.OnVoteTimeout == rules.RollBackOnVoteTimeout && ruling.ActionOnVoteTimeout() == rules.KeepOnVoteTimeout {
 		_, ruling.SilenceNeedsEvidence = DecideRulingOnSilence(c.withFullEvidence(), ruling)

@@ -35,7 +35,8 @@ const forecastOverdueTolerance = time.Minute
 
 // forecastAutoRollback makes the rulings that would follow if the breaches went on.
 func forecastAutoRollback(c RulingInput) AutoRollbackForecast {
-	var times []time.Time
+	changes := c.listCalendarChanges()
+	times := slices.Clone(changes)
 	for _, e := range c.Evaluations {
 		if e.Verdict == rules.VerdictBreached && e.AutoRollbackExpectedAt.Add(forecastOverdueTolerance).After(c.Now) {
 			times = append(times, e.AutoRollbackExpectedAt)
@@ -50,7 +51,11 @@ func forecastAutoRollback(c RulingInput) AutoRollbackForecast {
 			return AutoRollbackForecast{IsPossible: true, ExpectedAt: c.timeOfDecision(at)}
 		}
 	}
-	return AutoRollbackForecast{IsPossible: decideRulingNow(c.withoutTemporaryDoubts()).Power == rules.PowerAuto}
+	return AutoRollbackForecast{IsPossible: slices.ContainsFunc(append(changes, c.Now), func(at time.Time) bool {
+		then := c.withoutTemporaryDoubts()
+		then.Now = at
+		return decideRulingNow(then).Power == rules.PowerAuto
+	})}
 }
 
 // withBreachesLastingUntil returns the input as it will be then if nothing but the time changes.
@@ -70,13 +75,16 @@ func (c RulingInput) withBreachesLastingUntil(at time.Time) RulingInput {
 // withoutTemporaryDoubts returns the input without the limits that can end at any time.
 func (c RulingInput) withoutTemporaryDoubts() RulingInput {
 	c = c.withFullEvidence()
-	c.Plan.Calendars = maps.Clone(c.Plan.Calendars)
 	for i, e := range c.Evaluations {
 		isExcused := e.Attribution.SharedOutage != nil || e.Reasoning != nil && len(e.Reasoning.Guards) > 0
 		if e.Attribution.Cause == rules.CauseUnknown && !isExcused {
 			c.Evaluations[i].Attribution = rules.BreachAttribution{}
 		}
 	}
+	if !c.WatchEndsAt.IsZero() { // then it is known whether a calendar ends in time
+		return c
+	}
+	c.Plan.Calendars = maps.Clone(c.Plan.Calendars)
 	for name, calendar := range c.Plan.Calendars {
 		calendar.MaxPowerWhileActive = rules.PowerAuto
 		c.Plan.Calendars[name] = calendar

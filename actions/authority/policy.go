@@ -14,7 +14,7 @@ import (
 func findCalendarPowerLimits(c RulingInput) (limits []PowerLimit) {
 	for _, name := range slices.Sorted(maps.Keys(c.Plan.Calendars)) {
 		if calendar := c.Plan.Calendars[name]; calendar.MaxPowerWhileActive < rules.PowerAuto && calendar.IsActiveAt(c.Now) {
-			limits = append(limits, PowerLimit{Name: "calendar", MaxPower: calendar.MaxPowerWhileActive, Reason: fmt.Sprintf("The calendar %q is active.", name), IsSafetyGuard: true})
+			limits = append(limits, PowerLimit{Name: calendarPowerLimitName, MaxPower: calendar.MaxPowerWhileActive, Reason: fmt.Sprintf("The calendar %q is active.", name), IsSafetyGuard: true})
 		}
 	}
 	return limits

@@ -66,6 +66,8 @@ func evidenceLimitReason(evaluation rules.Evaluation) string {
 		return evaluation.MaxPowerReason
 	case evaluation.Sign == guard.SignAboveMax:
 		return "A rollback without people needs proof that this is no chance."
+	case !hasControl && evaluation.Attribution.HasHealthyControl && !evaluation.AutoRollbackExpectedAt.IsZero():
+		return "It may still be a cold start, so the rollback waits for the end of the warm-up."
 	case evaluation.SequentialTest != nil && !hasControl:
 		return "No other version has enough traffic to compare with now, so more evidence is needed."
 	case !evaluation.AutoRollbackExpectedAt.IsZero():

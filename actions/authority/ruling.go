@@ -18,6 +18,8 @@ type RulingInput struct {
 	Evaluations    []rules.Evaluation // one for each rule of the plan
 	RollbackTarget RollbackTarget
 	Now            time.Time // for the calendars
+	// WatchEndsAt is how long a calendar has to allow a rollback; zero: that isn't known.
+	WatchEndsAt time.Time
 	// RollbackRequest is a person's request to roll back, treated like a breach; nil if there is none.
 	RollbackRequest *PersonRollbackRequest
 	// OnCallPeopleByGroup has the people who are on call now; nil means those of the plan.

@@ -73,6 +73,7 @@ type Question struct {
 	BarredVoters               []string            // the deployer and the authors, who can't vote to keep
 	HasUnknownName             bool                `json:",omitempty"` // one of them is no known person, and may be a voter
 	IsExtraVoteOnlyToKeep      bool                `json:",omitempty"` // see Ruling
+	IsExtraVoteWaived          bool                `json:",omitempty"` // by the daemon's file
 	AskedAt                    time.Time
 	Votes                      []Vote
 	MoreTimeVote               *Vote // nil until someone asks for more time
@@ -169,7 +170,8 @@ func (q Question) RequiredVotesByGroup() map[string]int {
 }
 
 func (q Question) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
-	if q.IsExtraVoteOnlyToKeep || len(q.BarredVoters) > 0 && !q.HasUnknownName {
+	isDeployerKnown := len(q.BarredVoters) > 0 && !q.HasUnknownName
+	if q.IsExtraVoteOnlyToKeep || q.IsExtraVoteWaived || isDeployerKnown {
 		return maps.Clone(needs)
 	}
 	return rules.RaiseRequiredVotes(needs, rules.WithoutPeople(q.PeopleByGroup, q.BarredVoters))

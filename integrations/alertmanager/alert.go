@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/paging"
 )
 
 // Lengths in runes. Alertmanager has no limits, but the services that it notifies do.
@@ -34,6 +35,8 @@ type alert struct {
 	StartsAt     time.Time         `json:"startsAt,omitzero"`
 	EndsAt       time.Time         `json:"endsAt"`
 	GeneratorURL string            `json:"generatorURL,omitempty"`
+
+	isResolved bool
 }
 
 // allSeverities are the values of the label "severity".
@@ -56,8 +59,23 @@ func onlyEndsQuestion(m actions.Message) bool {
 	return m.IncidentState == actions.AttentionNotNeeded && m.Audience == actions.AudiencePage && m.Level != actions.LevelUrgent
 }
 
-// buildAlerts returns one firing alert, or resolves the watch's alerts of all severities. Resolving an alert that never
-// fired has no effect.
+// buildStep returns the one alert that the message is about.
+func (c *channel) buildStep(key string, m actions.Message, at time.Time) alert {
+	a := alert{Labels: model.LabelSet{}, Annotations: buildAnnotations(key, m), StartsAt: m.Alert.Since, EndsAt: at.Add(c.autoResolveAfter), GeneratorURL: firstNonRunbookURL(m)}
+	for name, value := range m.Alert.Labels {
+		a.Labels[model.LabelName(name)] = model.LabelValue(value)
+	}
+	if m.Alert.Step == paging.Resolve {
+		a.EndsAt, a.isResolved = at, true
+	}
+	if a.StartsAt.After(at) { // the clock was set back
+		a.StartsAt = at
+	}
+	return a
+}
+
+// buildAlerts goes by the message's alert. A caller that keeps no book of alerts gets one that fires, or resolves those of all
+// severities.
 func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []alert {
 	at := m.At
 	if at.IsZero() {
@@ -65,6 +83,8 @@ func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []al
 	}
 	over := m
 	switch {
+	case m.Alert.Step != "":
+		return []alert{c.buildStep(key, m, at)}
 	case m.SupersededWatch != nil:
 		over.Watch, over.Version, over.Owner = m.SupersededWatch.WatchID, m.SupersededWatch.Version, cmp.Or(m.SupersededWatch.Owner, m.Owner)
 	case m.IncidentState != actions.AttentionResolved:
@@ -76,22 +96,28 @@ func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []al
 			})
 		}
 		if m.IncidentState == actions.AttentionNotNeeded { // the question is decided
-			alerts = append(alerts, alert{Labels: c.buildLabels(m, "critical"), Annotations: buildAnnotations(key, m), EndsAt: at})
+			alerts = append(alerts, alert{Labels: c.buildLabels(m, "critical"), Annotations: buildAnnotations(key, m), EndsAt: at, isResolved: true})
 		}
 		return alerts
 	}
 	var alerts []alert
 	for _, over.WatchesAlerts = range []bool{false, true} { // the watch that ended may have had another plan
 		for _, severity := range allSeverities {
-			alerts = append(alerts, alert{Labels: c.buildLabels(over, severity), Annotations: buildAnnotations(key, m), EndsAt: at})
+			alerts = append(alerts, alert{Labels: c.buildLabels(over, severity), Annotations: buildAnnotations(key, m), EndsAt: at, isResolved: true})
 		}
 	}
 	return alerts
 }
 
+// nameEndings give each severity a name. Stock inhibit rules mute the lower severities of a name, whatever their service.
+var nameEndings = map[string]model.LabelValue{"warning": "Warning", "info": "Info"}
+
 // buildLabels returns the labels that identify an alert. Without a watch, the topic is one of them.
 func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet {
 	labels := model.LabelSet{model.AlertNameLabel: "BakewatchRollback", "severity": model.LabelValue(severity)}
+	if c.namesBySeverity {
+		labels[model.AlertNameLabel] += nameEndings[severity]
+	}
 	for name, value := range c.extraLabels {
 		if filled := fillPlaceholders(value, m); filled != "" {
 			labels[model.LabelName(name)] = model.LabelValue(filled)
@@ -102,6 +128,9 @@ func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet
 	}
 	if m.WatchesAlerts {
 		own["watches_alerts"] = "true"
+	}
+	if m.Alert.HasTwin { // with the same labels, it would notify no one
+		own["bakewatch_alert"] = m.Alert.Key
 	}
 	if m.Watch == "" {
 		own["topic"] = cmp.Or(m.ProblemTopic, m.Topic)
@@ -114,11 +143,11 @@ func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet
 	return labels
 }
 
-var placeholderPattern = regexp.MustCompile(`\$(owner|service|environment)\b`)
+var placeholderPattern = regexp.MustCompile(`\$(owner|service|environment|namespace)\b`)
 
 // fillPlaceholders returns "" if the message lacks one of their values, so that Alertmanager takes its default route.
 func fillPlaceholders(text string, m actions.Message) string {
-	values := map[string]string{"$owner": m.Owner, "$service": m.Service, "$environment": m.Environment}
+	values := map[string]string{"$owner": m.Owner, "$service": m.Service, "$environment": m.Environment, "$namespace": m.Alert.Namespace}
 	isComplete := true
 	text = placeholderPattern.ReplaceAllStringFunc(text, func(placeholder string) string {
 		isComplete = isComplete && values[placeholder] != ""
@@ -135,7 +164,7 @@ var toUnderscores = strings.NewReplacer(" ", "_", "-", "_")
 
 func buildAnnotations(key string, m actions.Message) map[string]string {
 	var text []string
-	for _, line := range slices.Concat(m.Lines, m.Question.DescribeAnswers()) {
+	for _, line := range slices.Concat(m.Lines, describeHowToAnswer(m)) {
 		if line = actions.ToPrintableSingleLine(line); line != "" {
 			text = append(text, line)
 		}
@@ -154,6 +183,19 @@ func buildAnnotations(key string, m actions.Message) map[string]string {
 	}
 	maps.DeleteFunc(annotations, func(_, value string) bool { return value == "" })
 	return annotations
+}
+
+// describeHowToAnswer has the link as text, because few receivers show an alert's source.
+func describeHowToAnswer(m actions.Message) (lines []string) {
+	for _, link := range m.WebLinks() {
+		if link.Label == actions.AnswerLinkLabel {
+			lines = append(lines, link.Label+": "+link.Address)
+		}
+	}
+	if m.Question == nil {
+		return lines
+	}
+	return slices.Concat(lines, m.Question.Notes, m.Question.DescribeAnswers())
 }
 
 // truncateDescriptionKeepingAnswers joins the lines. If they are too long, it keeps the last ones,

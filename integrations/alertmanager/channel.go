@@ -9,15 +9,17 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/paging"
 )
 
 // channel posts to one Alertmanager.
 type channel struct {
-	httpClient          *outbound.Client
-	endpoint            outbound.EndpointURL
-	authorizationHeader outbound.Secret // zero without credentials
-	extraLabels         map[string]string
-	autoResolveAfter    time.Duration
+	httpClient                           *outbound.Client
+	endpoint                             outbound.EndpointURL
+	authorizationHeader                  outbound.Secret // zero without credentials
+	extraLabels                          map[string]string
+	autoResolveAfter                     time.Duration
+	namesBySeverity, keepsOutageCritical bool
 }
 
 var _ actions.IncidentNotifier = (*channel)(nil)
@@ -34,9 +36,26 @@ func resolvesAll(m actions.Message) bool {
 	return m.IncidentState == actions.AttentionResolved || m.SupersededWatch != nil
 }
 
+// AlertPolicy asks for repeats, because Alertmanager forgets its alerts when it restarts.
+func (c *channel) AlertPolicy() paging.Policy {
+	return paging.Policy{AlertsOnRollback: true, KeepsOutageCritical: c.keepsOutageCritical, RepeatsFor: c.autoResolveAfter}
+}
+
+// AlertLabels returns those of the alert that the message opens.
+func (c *channel) AlertLabels(m actions.Message) map[string]string {
+	labels := map[string]string{}
+	for name, value := range c.buildLabels(m, string(m.Alert.Severity)) {
+		labels[string(name)] = string(value)
+	}
+	return labels
+}
+
 // Notify posts the message's alerts. The receipt is "resolved", or "firing" with the alert's
 // fingerprint in Alertmanager.
 func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (string, error) {
+	if m.Alert.Step == paging.Record { // Alertmanager has nothing but alerts
+		return "", nil
+	}
 	alerts := c.buildAlerts(key, m, time.Now())
 	body, err := json.Marshal(alerts)
 	if err != nil {
@@ -57,7 +76,7 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 	case reply.StatusCode != http.StatusOK || len(reply.Body) > 0: // Alertmanager's response is empty
 		return "", actions.MarkErrorSafeToRetry(fmt.Errorf("%s: the response is not from Alertmanager: status %d %s", c.endpoint, reply.StatusCode, c.httpClient.RedactedExcerpt(c.endpoint, string(reply.Body))))
 	}
-	if resolvesAll(m) || onlyEndsQuestion(m) {
+	if alerts[0].isResolved {
 		return "resolved", nil
 	}
 	return "firing " + alerts[0].Labels.Fingerprint().String(), nil

@@ -1,7 +1,7 @@
 // Package alertmanager sends notifications as alerts to Alertmanager, which routes, groups and silences them like any
-// other alert. There is one alert per watch and severity. The watch's last message resolves them.
+// other alert.
 //
-// The channel keeps no state. Unlike Prometheus, it doesn't resend firing alerts: each one has an end time instead.
+// The channel keeps no state. The daemon says which alert a message opens or resolves, and repeats those that last.
 //
 // Start reading at channel.Notify (channel.go), then alert.go.
 package alertmanager

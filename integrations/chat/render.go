@@ -30,8 +30,9 @@ var unsafeInURL = regexp.MustCompile(`[^\w.~:/?#&=%+,;\[\]-]`)
 // view is all that templates see, so they can't reach text that isn't escaped.
 type view struct {
 	Icon, Title, Text, ChatID string
-	Lines                     []string
-	Links                     []actions.Link
+	// Lines are Lead and then Rest, for a recipe that has its links last. Rest has the votes and the commands of a question.
+	Lines, Lead, Rest []string
+	Links             []actions.Link
 }
 
 // render returns the request's body. It cuts what matters least until the message fits, but never the link to answer.
@@ -39,7 +40,13 @@ func (r recipe) render(m actions.Message, chatID string) ([]byte, error) {
 	links, linksAsText := splitLinks(m)
 	title := cmp.Or(actions.ToPrintableSingleLine(m.Title), "(no title)")
 	details := toPrintableLines(slices.Concat(m.Lines, linksAsText))
-	question := toPrintableLines(append([]string{m.Question.DescribeVoting()}, m.Question.DescribeAnswers()...))
+	question := toPrintableLines(slices.Concat(m.Question.ListNotes(), m.Question.DescribeAnswers())) // it is never dropped
+	leadCount := maxDetails + 1
+	if m.Question.HasSummary() {
+		leadCount = len(toPrintableLines(m.Lines))
+		details = toPrintableLines(slices.Concat(m.Lines, m.Question.Notes, linksAsText))
+		question = toPrintableLines(m.Question.DescribeAnswers())
+	}
 	for width, kept := maxWidth, min(len(details), maxDetails); ; {
 		lines := slices.Clone(details[:kept])
 		if kept < len(details) {
@@ -49,6 +56,8 @@ func (r recipe) render(m actions.Message, chatID string) ([]byte, error) {
 		for _, line := range append(lines, question...) {
 			v.Lines = append(v.Lines, r.escape(cutMiddle(line, width)))
 		}
+		lead := min(leadCount, len(lines))
+		v.Lead, v.Rest = v.Lines[:lead], v.Lines[lead:]
 		switch body, size, err := r.fill(v); {
 		case err != nil || size <= r.Limit:
 			return body, err

@@ -104,7 +104,7 @@ func newMailContent(m actions.Message) mailContent {
 		l.Lines = append(l.Lines[:maxMessageLines], fmt.Sprintf("… and %d more lines", more))
 	}
 	if q := m.Question; q != nil {
-		l.QuestionText = q.DescribeVoting()
+		l.QuestionText = actions.TruncateText(actions.ToPrintableSingleLine(strings.Join(q.ListNotes(), " ")), maxMessageLineLength)
 		for _, answer := range q.Answers {
 			l.AnswerCommands = append(l.AnswerCommands, actions.AnswerOption{Choice: actions.ToPrintableSingleLine(answer.Choice), Command: actions.ToPrintableSingleLine(answer.Command)})
 		}
@@ -127,17 +127,17 @@ func (l mailContent) plainText() string {
 	if len(l.Lines) > 0 {
 		text += "\n" + strings.Join(l.Lines, "\n") + "\n"
 	}
-	if l.QuestionText != "" {
-		text += "\n" + l.QuestionText + "\n"
-	}
-	for _, answer := range l.AnswerCommands {
-		text += answer.Choice + ": " + answer.Command + "\n"
-	}
 	for i, link := range l.Links {
 		if i == 0 {
 			text += "\n"
 		}
 		text += link.Label + ": " + link.Address + "\n"
+	}
+	if l.QuestionText != "" {
+		text += "\n" + l.QuestionText + "\n"
+	}
+	for _, answer := range l.AnswerCommands {
+		text += answer.Choice + ": " + answer.Command + "\n"
 	}
 	if len(l.ContextParts) > 0 {
 		text += "\n-- \n" + strings.Join(l.ContextParts, " · ") + "\n"
@@ -152,10 +152,10 @@ var htmlTemplate = template.Must(template.New("mail").Parse(`<!DOCTYPE html>
 <div style="max-width:42em;border-left:6px solid {{.LevelColor}};padding:0 1em">
 <h1 style="font-size:18px"><span style="color:{{.LevelColor}}">{{.LevelLabel}}:</span> {{.Title}}</h1>
 {{range .Lines}}<p style="margin:.3em 0">{{.}}</p>
+{{end}}{{if .Links}}<p>{{range $i, $link := .Links}}{{if $i}} · {{end}}<a href="{{$link.Address}}">{{$link.Label}}</a>{{end}}</p>
 {{end}}{{with .PlotDescription}}<p><img src="cid:` + plotContentID + `" alt="{{.}}" width="520" style="max-width:100%"></p>
 {{end}}{{if .QuestionText}}<p><strong>{{.QuestionText}}</strong></p>
 {{range .AnswerCommands}}<p style="margin:.3em 0">{{.Choice}}: <code>{{.Command}}</code></p>
-{{end}}{{end}}{{if .Links}}<p>{{range $i, $link := .Links}}{{if $i}} · {{end}}<a href="{{$link.Address}}">{{$link.Label}}</a>{{end}}</p>
-{{end}}<p style="font-size:13px;opacity:.7">{{range $i, $part := .ContextParts}}{{if $i}} · {{end}}{{$part}}{{end}}</p>
+{{end}}{{end}}<p style="font-size:13px;opacity:.7">{{range $i, $part := .ContextParts}}{{if $i}} · {{end}}{{$part}}{{end}}</p>
 </div></body></html>
 `))

@@ -135,11 +135,11 @@ func TestMailContent(t *testing.T) {
 4.1% > 1%
 by <script>alert(1)</script> and {{.}} & more
 
-Needs 2 of oncall within 10m. Without an answer, nothing is rolled back.
-keep: bakewatch answer 12 keep
-
 runbook: https://wiki.example/x?a=1&b=<2>
 <img> (x.example): https://x.example/%22onclick=1
+
+Needs 2 of oncall within 10m. Without an answer, nothing is rolled back.
+keep: bakewatch answer 12 keep
 
 -- 
 checkout · production · 2.4.0 (rollback target 2.3.9) · team-checkout · 12

@@ -54,6 +54,9 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 
 // messageAttrs leaves out what is empty.
 func messageAttrs(key string, m actions.Message) []slog.Attr {
+	if m.Question.HasSummary() && len(m.Question.Details) > 0 { // a log has room
+		m.Lines = m.Question.Details
+	}
 	attrs := []slog.Attr{
 		slog.String("key", key), slog.String("topic", m.Topic), slog.String("audience", string(m.Audience)),
 		slog.String("service", m.Service), slog.String("environment", m.Environment), slog.String("version", m.Version),

@@ -9,20 +9,23 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/paging"
 )
 
 // channel sends events to one integration of a PagerDuty service.
 type channel struct {
-	httpClient *outbound.Client
-	endpoint   outbound.EndpointURL
-	routingKey outbound.Secret
+	httpClient       *outbound.Client
+	endpoint         outbound.EndpointURL
+	changeEndpoint   outbound.EndpointURL
+	routingKey       outbound.Secret
+	alertsOnRollback bool
 }
 
 var _ actions.IncidentNotifier = (*channel)(nil)
 
 // Describe completes a sentence that begins with the channel's name.
 func (c *channel) Describe() string {
-	return fmt.Sprintf("opens one incident per watch at %s", c.endpoint)
+	return fmt.Sprintf("opens incidents at %s", c.endpoint)
 }
 
 // WantsMessageForOtherAudience reports whether the message acknowledges or resolves an incident.
@@ -30,15 +33,23 @@ func (c *channel) WantsMessageForOtherAudience(m actions.Message) bool {
 	return eventActionFor(m) != actionTrigger
 }
 
-// Notify sends the message as an event. The receipt is the event's action and the key of its incident.
+// AlertPolicy says how the channel shows a rollback.
+func (c *channel) AlertPolicy() paging.Policy {
+	return paging.Policy{AlertsOnRollback: c.alertsOnRollback, KeepsOutageCritical: c.alertsOnRollback}
+}
+
+// Notify sends the message as an event. The receipt is the event's action and the key of its incident, or "change event".
 func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (string, error) {
-	sent := newEvent(key, m)
+	sent, endpoint := newEvent(key, m), c.endpoint
+	if m.Alert.Step == paging.Record {
+		sent, endpoint = newChangeEvent(key, m), c.changeEndpoint
+	}
 	body, err := sent.marshalWithRoutingKey(c.routingKey.Reveal())
 	if err != nil {
 		return "", actions.MarkErrorPermanent(fmt.Errorf("encode the message: %w", err))
 	}
 	reply, err := c.httpClient.DoAndRequire2xx(ctx, outbound.Request{
-		Method: http.MethodPost, Endpoint: c.endpoint, Body: body, UnknownOutcomeClass: actions.ErrorClassSafeToRetry,
+		Method: http.MethodPost, Endpoint: endpoint, Body: body, UnknownOutcomeClass: actions.ErrorClassSafeToRetry,
 		Header: http.Header{"Content-Type": {"application/json"}},
 	})
 	if err != nil {
@@ -47,6 +58,9 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 	var response struct {
 		Status   string `json:"status"`
 		DedupKey string `json:"dedup_key"`
+	}
+	if reply.StatusCode == http.StatusAccepted && m.Alert.Step == paging.Record { // it has no key to confirm
+		return "change event", nil
 	}
 	if reply.StatusCode != http.StatusAccepted || json.Unmarshal(reply.Body, &response) != nil || response.DedupKey != sent.DedupKey {
 		// Probably a proxy answered. That can be temporary.

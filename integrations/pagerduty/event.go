@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/paging"
 )
 
 const (
 	maxSummaryLength  = 1024      // limit of PagerDuty
 	maxDedupKeyLength = 255       // limit of PagerDuty
 	maxReasonsBytes   = 100 << 10 // PagerDuty allows 512 KB for the whole event
+	maxNotesLength    = 16 << 10
 	maxFieldLength    = 255
 	maxLinks          = 20
 )
@@ -28,11 +30,11 @@ const (
 	actionResolve     eventAction = "resolve"
 )
 
-// event is the body of a request to the Events API v2.
+// event is the body of a request to the Events API v2. A change event has no action, key or severity.
 type event struct {
 	RoutingKey string        `json:"routing_key"`
-	Action     eventAction   `json:"event_action"`
-	DedupKey   string        `json:"dedup_key"`
+	Action     eventAction   `json:"event_action,omitempty"`
+	DedupKey   string        `json:"dedup_key,omitempty"`
 	Payload    *eventPayload `json:"payload,omitempty"` // only to trigger
 	Links      []eventLink   `json:"links,omitempty"`
 	ClientName string        `json:"client,omitempty"`
@@ -41,7 +43,7 @@ type event struct {
 type eventPayload struct {
 	Summary   string          `json:"summary"`
 	Source    string          `json:"source"`
-	Severity  string          `json:"severity"`
+	Severity  string          `json:"severity,omitempty"`
 	Timestamp time.Time       `json:"timestamp,omitzero"`
 	Component string          `json:"component,omitempty"`
 	Group     string          `json:"group,omitempty"`
@@ -52,6 +54,7 @@ type eventPayload struct {
 // incidentDetails are shown as a table in the incident.
 type incidentDetails struct {
 	Reasons               string            `json:"reasons,omitempty"`
+	Notes                 string            `json:"notes,omitempty"`
 	CommandsByAnswer      map[string]string `json:"answers,omitempty"`
 	RequiredVotesByGroup  map[string]int    `json:"needs,omitempty"`
 	OnVoteTimeout         string            `json:"silence,omitempty"`
@@ -69,7 +72,14 @@ type eventLink struct {
 	Text string `json:"text,omitempty"`
 }
 
+var actionsByStep = map[paging.Step]eventAction{
+	paging.Open: actionTrigger, paging.Update: actionTrigger, paging.Acknowledge: actionAcknowledge, paging.Resolve: actionResolve,
+}
+
 func eventActionFor(m actions.Message) eventAction {
+	if action, isStep := actionsByStep[m.Alert.Step]; isStep {
+		return action
+	}
 	switch m.IncidentState {
 	case actions.AttentionResolved, actions.AttentionNotNeeded:
 		return actionResolve
@@ -92,24 +102,38 @@ func newEvent(key string, m actions.Message) event {
 	if e.Action != actionTrigger {
 		return e
 	}
-	e.ClientName, e.Links = "Bakewatch", buildLinks(m)
-	e.Payload = &eventPayload{
-		Summary: cmp.Or(actions.TruncateText(actions.ToPrintableSingleLine(m.Title), maxSummaryLength), "(no title)"), Source: cmp.Or(actions.TruncateText(actions.ToPrintableSingleLine(m.Service), maxFieldLength), "bakewatch"),
-		Severity: cmp.Or(severityByLevel[m.Level], "warning"), Timestamp: m.At,
-		Component: actions.TruncateText(actions.ToPrintableSingleLine(m.Service), maxFieldLength), Group: actions.TruncateText(actions.ToPrintableSingleLine(m.Environment), maxFieldLength), Class: actions.TruncateText(actions.ToPrintableSingleLine(m.Topic), maxFieldLength),
-		Details: newIncidentDetails(key, m),
-	}
+	e.ClientName, e.Links, e.Payload = "Bakewatch", buildLinks(m), newPayload(key, m)
+	e.Payload.Severity = cmp.Or(string(m.Alert.Severity), severityByLevel[m.Level], "warning")
+	e.Payload.Component, e.Payload.Group, e.Payload.Class = toField(m.Service), toField(m.Environment), toField(m.Topic)
 	return e
+}
+
+func newChangeEvent(key string, m actions.Message) event {
+	return event{Links: buildLinks(m), Payload: newPayload(key, m)}
+}
+
+func newPayload(key string, m actions.Message) *eventPayload {
+	return &eventPayload{
+		Summary: cmp.Or(actions.TruncateText(actions.ToPrintableSingleLine(m.Title), maxSummaryLength), "(no title)"),
+		Source:  cmp.Or(toField(m.Service), "bakewatch"), Timestamp: m.At, Details: newIncidentDetails(key, m),
+	}
+}
+
+func toField(text string) string {
+	return actions.TruncateText(actions.ToPrintableSingleLine(text), maxFieldLength)
 }
 
 // dedupKeyPrefixOfCluster begins the incident keys of one cluster.
 func dedupKeyPrefixOfCluster(cluster string) string { return "bakewatch/" + cluster + "/" }
 
-// incidentDedupKey is the same for all messages of a watch or problem. Any other message gets an incident of its own.
+// incidentDedupKey names the watch or problem, and then any alert but its first. Any other message gets an incident of its own.
 func incidentDedupKey(key string, m actions.Message) string {
 	of := cmp.Or(m.Watch, m.ProblemID, key)
 	if m.SupersededWatch != nil {
 		of = m.SupersededWatch.WatchID
+	}
+	if m.Alert.Key != "" {
+		of += "/" + m.Alert.Key
 	}
 	if made := dedupKeyPrefixOfCluster(m.Cluster) + actions.ToPrintableSingleLine(of); len(made) <= maxDedupKeyLength {
 		return made
@@ -135,6 +159,7 @@ func newIncidentDetails(key string, m actions.Message) incidentDetails {
 	}
 	if q := m.Question; q != nil {
 		d.RequiredVotesByGroup, d.OnVoteTimeout, d.CommandsByAnswer = q.Needs, actions.ToPrintableSingleLine(q.Silence), map[string]string{}
+		d.Notes = actions.TruncateText(actions.ToPrintableSingleLine(strings.Join(q.Notes, " ")), maxNotesLength)
 		for _, answer := range q.Answers {
 			d.CommandsByAnswer[actions.ToPrintableSingleLine(answer.Choice)] = actions.ToPrintableSingleLine(answer.Command)
 		}

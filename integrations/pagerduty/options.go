@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -30,6 +31,7 @@ type Options struct {
 	RoutingKeyFile    string               `toml:"routing_key_file" json:"routing_key_file,omitempty" doc:"Integration key (Events API v2)."`
 	RoutingKeyEnv     string               `toml:"routing_key_env" json:"routing_key_env,omitempty" doc:"Integration key (Events API v2)."`
 	EventsURL         string               `toml:"url" json:"url,omitempty" doc:"Events API. In the EU: https://events.eu.pagerduty.com/v2/enqueue."`
+	AlertsOnRollback  bool                 `toml:"alert_on_rollback" json:"alert_on_rollback,omitempty" doc:"Open an alert for an automatic rollback, instead of a change event. It is a warning, or critical in a major outage, and resolves with the recovery. Default: true in edition 2027."`
 	WebhookSecretFile string               `toml:"webhook_secret_file" json:"webhook_secret_file,omitempty" doc:"Secret of a v3 webhook subscription, which reports acknowledgements."`
 	WebhookSecretEnv  string               `toml:"webhook_secret_env" json:"webhook_secret_env,omitempty" doc:"Secret of a v3 webhook subscription, which reports acknowledgements."`
 	Timeout           rules.Duration       `toml:"timeout" json:"timeout,omitempty" doc:"How long each call may take."`
@@ -77,7 +79,16 @@ func (o *Options) NewNotifier(name string, _ *slog.Logger) (actions.Notifier, er
 	if err != nil {
 		return fail(err)
 	}
-	return &channel{httpClient: client, endpoint: to, routingKey: key}, nil
+	changes, err := parseEncryptedOrLocalEndpoint(toChangeEventsURL(o.EventsURL))
+	if err != nil {
+		return fail(err)
+	}
+	return &channel{httpClient: client, endpoint: to, changeEndpoint: changes, routingKey: key, alertsOnRollback: o.AlertsOnRollback}, nil
+}
+
+// toChangeEventsURL leaves the URL of a relay with another path as it is.
+func toChangeEventsURL(eventsURL string) string {
+	return strings.Replace(eventsURL, "/v2/enqueue", "/v2/change/enqueue", 1)
 }
 
 // parseEncryptedOrLocalEndpoint parses a URL that receives a secret.

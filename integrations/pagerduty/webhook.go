@@ -11,6 +11,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -83,6 +84,9 @@ func (h *WebhookHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// furtherAlert ends the key of any alert of a watch but its first.
+var furtherAlert = regexp.MustCompile(`/\w+$`)
+
 // forwardToWatches only returns errors that a retry can solve.
 func (h *WebhookHandler) forwardToWatches(ctx context.Context, d webhookPayload) (accepted bool, failure error) {
 	keys := []string{d.Event.Data.IncidentKey}
@@ -95,7 +99,8 @@ func (h *WebhookHandler) forwardToWatches(ctx context.Context, d webhookPayload)
 	}
 	by := authority.IdentityProof{Method: authority.AuthPagerDuty, Subject: d.Event.Agent.AgentID}
 	for _, key := range keys {
-		watch, ours := strings.CutPrefix(key, dedupKeyPrefixOfCluster(h.ClusterName))
+		alert, ours := strings.CutPrefix(key, dedupKeyPrefixOfCluster(h.ClusterName))
+		watch := furtherAlert.ReplaceAllString(alert, "")
 		if _, err := strconv.ParseUint(watch, 10, 64); !ours || err != nil {
 			continue
 		}

@@ -67,10 +67,11 @@ func (s messageToRender) buildContent() messageContent {
 	if s.idempotencyKeyForBlockID != "" {
 		blocks[0].BlockID = truncateRunes("bakewatch-"+actions.ToPrintableSingleLine(s.idempotencyKeyForBlockID), 255)
 	}
-	blocks = append(append(blocks, buildReasonBlocks(m.Lines)...), s.questionBlocks()...)
+	blocks = append(blocks, buildReasonBlocks(m.Lines)...)
 	if links := formatLinks(m.WebLinks()); links != "" {
 		blocks = append(blocks, newSectionBlock(links))
 	}
+	blocks = append(blocks, s.questionBlocks()...)
 	if about := formatContextLine(m); about != "" {
 		blocks = append(blocks, messageBlock{Type: "context", Elements: []any{newMrkdwnText(about)}})
 	}
@@ -94,7 +95,7 @@ func (s messageToRender) questionBlocks() []messageBlock {
 	for _, b := range s.buttons {
 		row.Elements = append(row.Elements, b)
 	}
-	return []messageBlock{newSectionBlock(formatVotingInstructions(*s.message.Question)), row}
+	return []messageBlock{row, newSectionBlock(formatVotingInstructions(*s.message.Question))}
 }
 
 func levelLabel(level actions.MessageLevel) string { return cmp.Or(levelLabels[level], "⚪ Note") }
@@ -134,15 +135,23 @@ func buildReasonBlocks(lines []string) []messageBlock {
 	return blocks
 }
 
-// formatVotingInstructions says who must answer by when, what happens otherwise, and which commands to type.
-func formatVotingInstructions(q actions.MessageQuestion) string {
+// formatVoters says who must answer. Without a summary that has said so, it adds by when, and what happens otherwise.
+func formatVoters(q actions.MessageQuestion) string {
+	if q.HasSummary() {
+		return escapeAndTruncateMrkdwn(actions.ToPrintableSingleLine(strings.Join(q.Notes, " ")), maxVotingInstructionsLength/2)
+	}
 	text := escapeAndTruncateMrkdwn(q.DescribeVoters(), maxVotingInstructionsLength/2-150)
 	if !q.Deadline.IsZero() { // Slack shows it in the reader's time zone
 		text += fmt.Sprintf(" by <!date^%d^{time}|%s>", q.Deadline.Unix(), q.Deadline.UTC().Format("15:04 UTC"))
 	} else if q.Within > 0 {
 		text += " within " + q.Within.String()
 	}
-	text = strings.TrimSpace(text + ". " + q.DescribeVoteTimeout())
+	return strings.TrimSpace(text + ". " + q.DescribeVoteTimeout())
+}
+
+// formatVotingInstructions adds the commands to type.
+func formatVotingInstructions(q actions.MessageQuestion) string {
+	text := formatVoters(q)
 	for _, answer := range q.Answers {
 		command := strings.ReplaceAll(actions.ToPrintableSingleLine(answer.Command), "`", "'")
 		text += fmt.Sprintf("\n%s: `%s`", escapeAndTruncateMrkdwn(actions.ToPrintableSingleLine(answer.Choice), 50), escapeAndTruncateMrkdwn(command, maxVotingInstructionsLength/(2*len(q.Answers))-60))

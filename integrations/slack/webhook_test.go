@@ -114,8 +114,8 @@ func TestMessageLayout(t *testing.T) {
 	want := []string{
 		"🔴 Urgent: *checkout 2.4.0 → 2.3.9 (production)?*",
 		"4.1% &gt; 1%\nNothing else was deployed &amp; &lt;!here&gt; is text.",
-		"Needs 2 of oncall and 1 of owners within 15m. Without an answer, nothing is rolled back.\nkeep: `bakewatch answer 'checkout'`",
 		"<https://wiki.example/a?b=1&amp;c=%3C2%3E%7C3|runbook>",
+		"Needs 2 of oncall and 1 of owners within 15m. Without an answer, nothing is rolled back.\nkeep: `bakewatch answer 'checkout'`",
 	}
 	for i, text := range want {
 		if got.Blocks[i].Text.Text != text {

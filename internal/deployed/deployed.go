@@ -58,6 +58,18 @@ func Describe(d rules.Deployment, c Change, now time.Time) string {
 	return strings.TrimSpace(text + " " + DescribeContent(d, c))
 }
 
+// DescribeBriefly returns such as "Deployed by eve 4m ago." The name may be empty.
+func DescribeBriefly(by string, age time.Duration) string {
+	text := "Deployed"
+	if by != "" {
+		text += " by " + shorten(by, maxName)
+	}
+	if age < time.Minute {
+		return text + " just now."
+	}
+	return fmt.Sprintf("%s %s ago.", text, rules.Duration(age.Truncate(time.Minute)))
+}
+
 func describeTime(at, now time.Time) string {
 	const longestWithoutDate = 12 * time.Hour
 	age, layout := max(0, now.Sub(at)), "at 15:04 MST"

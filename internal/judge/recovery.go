@@ -126,6 +126,7 @@ func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 	now.MendedRoute = lead.book.FindMendedRoute
 	if lead.experiment != nil {
 		now.Rollback = cmp.Or(lead.experiment.FindRemains(trials), worst)
+		now.ProgressEndsAt = lead.experiment.FindEndOfProgress()
 		now.IsRolledAway = lead.experiment.IsBadVersionGone()
 		now.HasJustCrashed = lead.experiment.HasJustCrashed()
 		now.Rollback.IsClear = now.Rollback.IsClear || now.HasJustCrashed && p.hasCrashLoop(evaluations)

@@ -105,6 +105,16 @@ func AfterFirstSentence(text string) string {
 	return rest
 }
 
+// Sentences splits a text into them.
+func Sentences(text string) (sentences []string) {
+	for sentence := range strings.SplitAfterSeq(text, ". ") {
+		if sentence != "" {
+			sentences = append(sentences, strings.TrimSpace(sentence))
+		}
+	}
+	return sentences
+}
+
 // Symptom returns the first sentence of a reason without its counts: "4.1% of requests fail."
 func Symptom(reason string) string {
 	if reason == "" {

@@ -163,6 +163,9 @@ func (w *watchState) raiseRequiredVotesIfDeployerUnknown(choice authority.VoteCh
 	if w.openQuestionEntry.Ruling.IsExtraVoteOnlyToKeep && choice == authority.ChoiceRollBack {
 		return needs
 	}
+	if w.openedEntry.Plan.WaivesExtraVote {
+		return needs
+	}
 	if _, hasUnknown := w.openedEntry.Plan.IdentifyPeople(w.deployersAndAuthors); len(w.deployersAndAuthors) > 0 && !hasUnknown {
 		return needs
 	}

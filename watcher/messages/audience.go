@@ -13,9 +13,12 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// AdaptToAudience shortens a message for pagers and rewrites it for stakeholders. Chats get all of it.
+// AdaptToAudience shortens a message for pagers and rewrites it for stakeholders. Chats get all of it, unless it is a question.
 func AdaptToAudience(m actions.Message, to actions.Audience, about watcher.Entry) actions.Message {
 	m.Audience = to
+	if to != actions.AudienceStakeholders && m.Question.HasSummary() {
+		return shortenQuestion(m)
+	}
 	switch to {
 	case actions.AudiencePage:
 		return shortenMessageForPager(m)

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 // addPageLines adds lines that pagers get too.
@@ -76,28 +77,39 @@ func offerAlternative(w *watcher.Watch) string {
 // describeCourse says what Bakewatch does about a breach that it only reports. It has no period.
 func describeCourse(w *watcher.Watch, now time.Time) string {
 	r := w.Ruling
-	switch forecast := r.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC); {
+	switch forecast, outlook := attention.DescribeForecast(r.ExpectedAutoRollback, now), findOutlook(w, now); {
 	case isLeftToTool(r):
 		return "Leaving it to Helm until " + authority.FormatTimeInUTC(r.Release.LeftToToolUntil)
 	case forecast != "":
 		return strings.TrimSuffix(forecast, ".")
-	case w.MayYetActAlone(now):
+	case outlook == attention.WithEvidence:
 		return "Bakewatch keeps watching"
+	case outlook == attention.IfWorse:
+		return "It stays live" + unlessWorse
 	}
 	return "It stays live"
 }
 
+// unlessWorse continues "It stays live", where only another breach could lead to a rollback.
+const unlessWorse = " unless more goes wrong"
+
+func findOutlook(w *watcher.Watch, now time.Time) attention.Outlook {
+	return attention.FindOutlook(w.Ruling, authority.RulingInput{Plan: *w.Plan, Deployment: w.Deployment, RollbackTarget: w.RollbackTarget, Now: now})
+}
+
 // describeNextStep says what happens if the reader of a note does nothing.
 func describeNextStep(w *watcher.Watch, now time.Time) string {
-	switch forecast := w.Ruling.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC); {
+	switch forecast, outlook := attention.DescribeForecast(w.Ruling.ExpectedAutoRollback, now), findOutlook(w, now); {
 	case w.Question != nil:
 		return joinSentences("The question whether to roll back is open.", explainSilenceAt(w, now))
 	case forecast != "":
 		return forecast
 	case w.RollbackTarget.Version == "":
 		return joinSentences("Bakewatch can't roll back.", w.RollbackTarget.MissingReason)
-	case w.MayYetActAlone(now):
+	case outlook == attention.WithEvidence:
 		return "Bakewatch keeps watching, and may roll back once this deployment is clearly the cause."
+	case outlook == attention.IfWorse:
+		return "It stays live" + unlessWorse + "."
 	}
 	return "Bakewatch keeps watching, but won't roll back by itself."
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -48,6 +49,9 @@ func newCandidateMessage(e watcher.Entry) (actions.Message, []actions.Audience) 
 		return m, pageAndChatAudiences
 	case !isPending || !a.IsOpen() || c.Override.Covers(rules.ConditionApprovals, e.At):
 		m.IncidentState = actions.AttentionResolved
+	}
+	if m.Level == actions.LevelInfo && m.Question == nil {
+		m.Rank = paging.Result
 	}
 	return m, chatAudienceOnly
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
@@ -24,6 +25,7 @@ func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Messag
 	addEssentialLines(&m, rest...)
 	switch {
 	case e.NoteTopic == controlduty.Serves, e.NoteTopic == controlduty.Ends:
+		m.Rank = paging.Progress
 		return m, chatAudienceOnly
 	case !e.Control.IsStuck:
 		return m, nil

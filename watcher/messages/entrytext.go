@@ -136,6 +136,9 @@ func formatNotificationDelivery(d watcher.NotificationDelivery) string {
 	if d.FailureReason != "" {
 		return fmt.Sprintf("%s (%s) couldn't deliver the notification about entry %d: %s", d.Channel, d.Audience, d.NotifiedEntrySeq, d.FailureReason)
 	}
+	if d.IsLeftOut {
+		return fmt.Sprintf("%s (%s) takes no notification about entry %d.", d.Channel, d.Audience, d.NotifiedEntrySeq)
+	}
 	return fmt.Sprintf("%s (%s) delivered the notification about entry %d.", d.Channel, d.Audience, d.NotifiedEntrySeq)
 }
 

@@ -13,66 +13,77 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 func renderQuestion(m *actions.Message, e messageContext) []actions.Audience {
-	q := e.watchAfter.Question
-	left := q.CurrentLevelVoteTimeout()
-	if deadline, runs := q.CurrentLevelDeadline(); runs && e.KeepsQuestion {
-		left = deadline.Sub(e.At).Round(time.Second)
-	}
-	fillQuestionMessage(m, e, left)
+	fillQuestionMessage(m, e)
 	if e.JoinedQuestion == nil {
 		return pageAndChatAudiences
 	}
-	about := "of the same release"
-	if e.Ruling.BreachAttribution().SharedOutage != nil {
-		about = "about the same outage"
-	}
-	m.Lines = append(m.Lines, fmt.Sprintf("A vote on question %d %s counts here too.", e.JoinedQuestion.QuestionSeq, about))
+	m.Lines = append(m.Lines, describeSharedVote(e))
 	if e.PagesOwner || len(e.watchAfter.Plan.NotificationChannels.ChatChannels) == 0 {
 		return pageAndChatAudiences
 	}
 	return chatAudienceOnly // one page per release or outage is enough
 }
 
+// describeSharedVote returns "" if an answer is only about this version.
+func describeSharedVote(e messageContext) string {
+	isOfOutage := e.watchAfter.Ruling.BreachAttribution().SharedOutage != nil
+	switch joined := e.JoinedQuestion; {
+	case joined != nil && isOfOutage:
+		return fmt.Sprintf("A vote on question %d about the same outage counts here too.", joined.QuestionSeq)
+	case joined != nil:
+		return fmt.Sprintf("A vote on question %d of the same release counts here too.", joined.QuestionSeq)
+	case isOfOutage:
+		return answerCountsForAll
+	}
+	return ""
+}
+
+const answerCountsForAll = "The answer counts for all deployments that this outage puts in question."
+
 // renderReminderOrEscalation reminds the voters of a question, or asks further ones.
 func renderReminderOrEscalation(m *actions.Message, e messageContext) []actions.Audience {
-	q := e.watchAfter.Question
-	if q == nil {
+	if e.watchAfter.Question == nil {
 		return nil
 	}
-	left := q.CurrentLevelVoteTimeout()
-	if deadline, runs := q.CurrentLevelDeadline(); runs && e.Reminder.Occasion != watcher.ReminderOnEscalation {
-		left = deadline.Sub(e.At).Round(time.Second)
-	}
-	fillQuestionMessage(m, e, left)
+	fillQuestionMessage(m, e)
 	return pageAndChatAudiences
 }
 
-// fillQuestionMessage writes what is wrong, what is asked, what happens without an answer, and the details.
-func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duration) {
-	w := e.watchAfter
-	symptom, isUnseen := addSituation(m, w, w.JournaledEvaluationsToShow(), explainWaiting(*w.Ruling)), e.Reminder != nil && e.Text != ""
-	if isUnseen {
+// isUnseen is true for a reminder of a breach that its rule doesn't see now.
+func isUnseen(e messageContext) bool { return e.Reminder != nil && e.Text != "" }
+
+func formatQuestionTitle(m *actions.Message, e messageContext) string {
+	w, left := e.watchAfter, rules.Duration(findTimeToAnswer(e))
+	symptom := describeSymptom(w, w.JournaledEvaluationsToShow())
+	if isUnseen(e) {
 		symptom = "Earlier: " + phrase.WithoutEarlier(symptom)
 	}
-	m.Level = actions.LevelUrgent
 	switch fallback, target := w.Ruling.FallbackExecutorName, w.Ruling.RollbackTarget.Version+describe.Company(w.Ruling.Release); {
-	case isUnseen && w.Question.IsVetoCountdown:
-		m.Title = formatTitleWithDeployment(m, ": %s. The rollback to %s waits until Bakewatch sees that again", symptom, target)
+	case isUnseen(e) && w.Question.IsVetoCountdown:
+		return formatTitleWithDeployment(m, ": %s. The rollback to %s waits until Bakewatch sees that again", symptom, target)
 	case fallback != "" && w.Question.IsVetoCountdown:
-		m.Title = formatTitleWithDeployment(m, ": %s. Running %s in %s unless someone objects", symptom, fallback, rules.Duration(left))
+		return formatTitleWithDeployment(m, ": %s. Running %s in %s unless someone objects", symptom, fallback, left)
 	case fallback != "":
-		m.Title = formatTitleWithDeployment(m, ": %s. Run %s?", symptom, fallback)
+		return formatTitleWithDeployment(m, ": %s. Run %s?", symptom, fallback)
 	case w.Question.IsVetoCountdown:
-		m.Title = formatTitleWithDeployment(m, ": %s. Rolling back to %s in %s unless someone objects", symptom, target, rules.Duration(left))
+		return formatTitleWithDeployment(m, ": %s. Rolling back to %s in %s unless someone objects", symptom, target, left)
 	case !w.Ruling.ExpectedAutoRollback.ExpectedAt.IsZero():
-		m.Title = formatTitleWithDeployment(m, ": %s. Roll back to %s now?", symptom, target)
+		return formatTitleWithDeployment(m, ": %s. Roll back to %s now?", symptom, target)
 	default:
-		m.Title = formatTitleWithDeployment(m, ": %s. Roll back to %s?", symptom, target)
+		return formatTitleWithDeployment(m, ": %s. Roll back to %s?", symptom, target)
 	}
-	addCourseOfQuestion(m, e, left)
+}
+
+// fillQuestionMessage writes what is wrong, what is asked, what happens without an answer, and the details.
+func fillQuestionMessage(m *actions.Message, e messageContext) {
+	w := e.watchAfter
+	addSituation(m, w, w.JournaledEvaluationsToShow(), explainWaiting(*w.Ruling))
+	m.Level, m.Title = actions.LevelUrgent, formatQuestionTitle(m, e)
+	addCourseOfQuestion(m, e, findTimeToAnswer(e))
 	addPageLines(m, remarkOnTarget(*w.Ruling), offerAlternative(w))
 	addChatLines(m, describeRollbackDuration(w, e.ledgerBefore))
 	if votes := describeVoteCount(w.Question) + " " + explainBarredVoters(w.Question); w.Question.IsVetoCountdown {
@@ -81,7 +92,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 		addChatLines(m, votes)
 	}
 	addPageLines(m, explainLooking(w))
-	m.Question = newMessageQuestion(w, e.At, isUnseen)
+	m.Question = newMessageQuestion(w, e.At, isUnseen(e))
 	if outage := w.Ruling.BreachAttribution().SharedOutage; outage != nil {
 		putSharedOutageFirst(m, *outage, w.LinkedQuestion == nil || e.PagesOwner)
 	}
@@ -103,7 +114,7 @@ func explainLooking(w *watcher.Watch) string {
 func addCourseOfQuestion(m *actions.Message, e messageContext, left time.Duration) {
 	w := e.watchAfter
 	course := explainWhatHappensWithoutAnswer(w, left, e.At)
-	if isUnseen := e.Reminder != nil && e.Text != ""; isUnseen {
+	if isUnseen(e) {
 		course = e.Text + " " + explainSilenceWhileUnseen(w, left, e.At)
 	}
 	addWholeLine(m, course)
@@ -116,7 +127,7 @@ func addCourseOfQuestion(m *actions.Message, e messageContext, left time.Duratio
 func putSharedOutageFirst(m *actions.Message, outage rules.SharedOutage, isFirstQuestion bool) {
 	whatIsAsked := m.Title
 	if isFirstQuestion {
-		whatIsAsked += " The answer counts for all deployments that this outage puts in question."
+		whatIsAsked += " " + answerCountsForAll
 	}
 	m.Title = m.Environment + ": " + strings.TrimSuffix(outage.String(), ".")
 	for _, lines := range [][]string{m.Lines, m.PageLines, m.EssentialLines} {
@@ -144,7 +155,7 @@ func explainWhatHappensWithoutAnswer(w *watcher.Watch, left time.Duration, now t
 	if w.Question.IsVetoCountdown {
 		atDeadline = "" // the title says it
 	}
-	return strings.TrimSpace(atDeadline + " " + forecast.Describe(authority.FormatTimeInUTC))
+	return strings.TrimSpace(atDeadline + " " + attention.DescribeForecast(forecast, now))
 }
 
 const forecastWhileUnseen = "If it sees the breach again, Bakewatch may roll back by itself."
@@ -158,11 +169,11 @@ func explainSilenceWhileUnseen(w *watcher.Watch, left time.Duration, now time.Ti
 }
 
 // describeSilenceCondition says what a rollback needs besides silence, or returns "".
-func describeSilenceCondition(r authority.Ruling, isUnseen bool) string {
+func describeSilenceCondition(r authority.Ruling, now time.Time, isUnseen bool) string {
 	switch {
 	case isUnseen:
 		return "only if it sees the breach again"
-	case r.SilenceNeedsEvidence && !findEndOfWait(r).IsZero():
+	case r.SilenceNeedsEvidence && attention.IsAhead(findEndOfWait(r), now):
 		return "if this goes on until " + authority.FormatTimeInUTC(findEndOfWait(r))
 	case r.SilenceNeedsEvidence:
 		return "if the evidence is strong enough by then"
@@ -182,17 +193,22 @@ func findEndOfWait(r authority.Ruling) time.Time {
 
 // explainVoteTimeout says who may vote since the last escalation, and what happens if no one answers.
 func explainVoteTimeout(w *watcher.Watch, left time.Duration, now time.Time, isUnseen bool) string {
-	text := fmt.Sprintf("Without an answer within %s, ", rules.Duration(left))
+	text := describeDeadline(w, left, now, isUnseen)
 	if level := w.Question.EscalationLevel; level > 0 {
-		text = fmt.Sprintf("Too few answers so far, so %s may vote too. %s", w.Question.MatchedAuthority.Escalations[level-1].AddedGroup, text)
+		return fmt.Sprintf("Too few answers so far, so %s may vote too. %s", w.Question.MatchedAuthority.Escalations[level-1].AddedGroup, text)
 	}
+	return text
+}
+
+func describeDeadline(w *watcher.Watch, left time.Duration, now time.Time, isUnseen bool) string {
+	text := fmt.Sprintf("Without an answer within %s, ", rules.Duration(left))
 	if next, more := w.Question.NextEscalationStep(); more {
 		return text + "Bakewatch also asks " + next.AddedGroup + "."
 	}
 	if (w.Question.IsVetoCountdown || w.Ruling.AnnouncedTimeoutAction() == rules.RollBackOnVoteTimeout) && !w.Question.HasVoteForChoice(authority.ChoiceKeepVersion) {
-		return text + "Bakewatch rolls back" + prefixNonEmpty(" ", describeSilenceCondition(*w.Ruling, isUnseen)) + "."
+		return text + "Bakewatch rolls back" + prefixNonEmpty(" ", describeSilenceCondition(*w.Ruling, now, isUnseen)) + "."
 	}
-	return text + describeWhatStays(w.Deployment.Version, *w.Ruling, w.MayYetActAlone(now)) + "."
+	return text + describeWhatStays(w.Deployment.Version, *w.Ruling, findOutlook(w, now)) + "."
 }
 
 // explainOnCallFallbacks says why people are asked who aren't on call.
@@ -272,12 +288,12 @@ func newMessageQuestion(w *watcher.Watch, now time.Time, isUnseen bool) *actions
 	if q.MoreTimeVote == nil {
 		choices = append(choices, authority.ChoiceMoreVotingTime)
 	}
-	question.AutoRollbackExpectedAt, question.CanRollBackWithoutAnswer = w.Ruling.ExpectedAutoRollback.ExpectedAt, w.MayYetActAlone(now)
-	if isUnseen {
+	question.AutoRollbackExpectedAt, question.CanRollBackWithoutAnswer = w.Ruling.ExpectedAutoRollback.ExpectedAt, findOutlook(w, now) == attention.WithEvidence
+	if isUnseen || question.AutoRollbackExpectedAt.Before(now) {
 		question.AutoRollbackExpectedAt = time.Time{}
 	}
 	if question.Silence == string(rules.RollBackOnVoteTimeout) {
-		question.RollbackCondition = describeSilenceCondition(*w.Ruling, isUnseen)
+		question.RollbackCondition = describeSilenceCondition(*w.Ruling, now, isUnseen)
 	}
 	if w.LinkedQuestion != nil {
 		question.WatchID, question.QuestionSeq = fmt.Sprint(w.LinkedQuestion.WatchSeq), w.LinkedQuestion.QuestionSeq

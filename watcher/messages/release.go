@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 // addRelease names the other parts in each message that reports a breach, asks, or announces a rollback.
@@ -63,15 +64,17 @@ func isLeftToTool(r *authority.Ruling) bool {
 }
 
 // describeWhatStays continues "Without an answer, ". In a question about the rest, the asking part may be back already.
-func describeWhatStays(version string, r authority.Ruling, mayActAlone bool) string {
+func describeWhatStays(version string, r authority.Ruling, outlook attention.Outlook) string {
 	if request := r.PersonRollbackRequest; r.Release != nil && request != nil && request.After.WatchSeq != 0 {
 		return "the rest of " + describe.Title(r.Release) + " stays as it is"
 	}
 	switch {
 	case r.ExpectedAutoRollback.IsPossible: // the forecast follows
 		return "the question ends"
-	case mayActAlone:
+	case outlook == attention.WithEvidence:
 		return "Bakewatch rolls back only if it finds clearer evidence"
+	case outlook == attention.IfWorse:
+		return version + " stays live" + unlessWorse
 	}
 	return version + " stays live"
 }

@@ -61,7 +61,8 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 		return m, nil
 	}
 	audiences = followRoute(&m, audiences, last)
-	m.Plot = plotOfBreachedRule(m, context)
+	summarizeQuestion(&m, context)
+	m.Plot, m.Rank = plotOfBreachedRule(m, context), rankMessage(m, context)
 	m.IncidentState, m.SupersededWatch = attentionStateAfterEntry(m.Level, context), findSupersededWatch(last)
 	if last.NoteTopic == deployed.MarkedTooLate { // the watch's recovery says nothing about the data, so it must not resolve this
 		m.Watch, m.ProblemID = "", fmt.Sprintf("%s-%d", last.NoteTopic, last.Seq)

@@ -41,7 +41,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 	}
 	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": %s. %s", symptom, describeCourse(w, e.At))
 	if isLeftToTool(r) {
-		addPageLines(m, w.Ruling.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC))
+		addPageLines(m, attention.DescribeForecast(w.Ruling.ExpectedAutoRollback, e.At))
 	}
 	addWholeLine(m, explainWaiting(*r))
 	addPageLines(m, mentionControl(w))

@@ -29,12 +29,18 @@ const maxAgeOfPresent = 2 * time.Minute
 
 // addSituation is for a message whose title has the symptom, which it returns. The cause leaves out what the text that follows says.
 func addSituation(m *actions.Message, w *watcher.Watch, latest []rules.Evaluation, follows string) (symptom string) {
-	symptom, comparison := SplitFirstSentence(findLatestReason(*w.Ruling, latest))
+	_, comparison := SplitFirstSentence(findLatestReason(*w.Ruling, latest))
 	shown := findShownEvaluation(*w.Ruling, latest)
 	addPageLines(m, comparison...)
 	addImpact(m, w, shown)
 	addDeployment(m, w)
 	addCause(m, *w.Ruling, joinSentences(append(comparison, follows)...))
+	return describeSymptom(w, latest)
+}
+
+// describeSymptom has no period.
+func describeSymptom(w *watcher.Watch, latest []rules.Evaluation) string {
+	symptom, _ := SplitFirstSentence(findLatestReason(*w.Ruling, latest))
 	if spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName); spec.Name != spec.Kind && phrase.IsAboutQuery(symptom) {
 		return spec.Name + ": " + symptom // "The query returns 30" alone says nothing
 	}
@@ -194,6 +200,10 @@ func describeDeployment(d rules.Deployment, c deployed.Change, openedAt, now tim
 
 // addCause says whether and why the release is suspected, as far as the rest of the message doesn't.
 func addCause(m *actions.Message, r authority.Ruling, said string) {
+	addWholeLine(m, phrase.DropSaid(describeCause(r), said))
+}
+
+func describeCause(r authority.Ruling) string {
 	e := r.DecidingEvaluation()
 	cause := e.Attribution.String()
 	if why := e.Reasoning; why != nil && e.Attribution.Cause == rules.CauseThisDeployment { // it has the doubts, and the attribution the signs
@@ -203,7 +213,7 @@ func addCause(m *actions.Message, r authority.Ruling, said string) {
 	if cause == "" && r.PersonRollbackRequest == nil && r.Release == nil {
 		cause = "The cause is unclear."
 	}
-	addWholeLine(m, phrase.DropSaid(joinSentences(cause, findDoubtAboutHarm(e)), said))
+	return joinSentences(cause, findDoubtAboutHarm(e))
 }
 
 // findDoubtAboutHarm returns why users may not be affected, or "".

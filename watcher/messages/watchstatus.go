@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 // WatchStatus has the sentences about a watch that the command line and the dashboard share.
@@ -301,15 +302,15 @@ func (s WatchStatus) DescribeEffectOfSilence() string {
 	case !q.IsVetoCountdown && q.EscalationLevel < len(more):
 		return "Bakewatch will also ask " + more[q.EscalationLevel].AddedGroup
 	case q.VoteTimeoutAction != rules.RollBackOnVoteTimeout, s.DisarmedReason != "":
-		return describeWhatStays(s.Version, s.RulingOrEmpty(), s.mayYetActAlone())
+		return describeWhatStays(s.Version, s.RulingOrEmpty(), s.findOutlook())
 	}
-	return rollsBack + prefixNonEmpty(" ", describeSilenceCondition(s.RulingOrEmpty(), s.IsBreachOutOfSight()))
+	return rollsBack + prefixNonEmpty(" ", describeSilenceCondition(s.RulingOrEmpty(), s.Now, s.IsBreachOutOfSight()))
 }
 
-func (s WatchStatus) mayYetActAlone() bool {
+func (s WatchStatus) findOutlook() attention.Outlook {
 	if s.Plan == nil || s.Deployment == nil || s.DisarmedReason != "" {
-		return false
+		return attention.Never
 	}
 	r := s.RulingOrEmpty()
-	return r.MayYetActAlone(authority.RulingInput{Plan: *s.Plan, Deployment: *s.Deployment, RollbackTarget: r.RollbackTarget, Now: s.Now})
+	return attention.FindOutlook(&r, authority.RulingInput{Plan: *s.Plan, Deployment: *s.Deployment, RollbackTarget: r.RollbackTarget, Now: s.Now})
 }

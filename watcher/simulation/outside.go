@@ -130,13 +130,20 @@ func (s *Simulation) deliverMessage(ctx context.Context, history []watcher.Entry
 	notify.PagingChannels = slices.Concat(notify.PagingChannels, messages.PagingChannelsOfAskedGroups(history))
 	for _, channel := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(notify.PagingChannels, notify.ChatChannels, notify.StakeholderChannels)))) {
 		audience, isSubscribed := messages.AudienceForChannel(channel, notify, audiences)
-		if isSubscribed && s.config.OnMessage != nil {
+		isLeftOut := audience == actions.AudienceChat && !s.config.ChatFilters[channel].Takes(message.Rank)
+		if isSubscribed && !isLeftOut && s.config.OnMessage != nil {
 			s.config.OnMessage(channel, messages.AdaptToAudience(message, audience, e))
 		}
 		if !isSubscribed || slices.Contains(s.config.LogChannels, channel) {
 			continue
 		}
 		delivery := watcher.NotificationDelivery{Channel: channel, Audience: audience, NotifiedEntrySeq: e.Seq, Receipt: "simulated"}
+		switch {
+		case isLeftOut && e.Kind != watcher.EntryWatchOpened:
+			continue
+		case isLeftOut:
+			delivery.Receipt, delivery.IsLeftOut = "", true
+		}
 		if err := s.loop.ApplyInput(ctx, e.Lane, watcher.LaneInput{NotificationDelivery: &delivery}); err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/followup"
@@ -37,6 +38,8 @@ type Config struct {
 	StartsControls bool
 	// LogChannels never confirm a delivery, so they start no deadline. All other channels confirm at once.
 	LogChannels []string
+	// ChatFilters are by channel. Without one, a chat gets all messages.
+	ChatFilters map[string]paging.Filter
 	// RollbackEndsAt says when a watch's rollback is done. Default: after the plan's `takes`.
 	RollbackEndsAt func(*watcher.Watch) time.Time
 	// OnEntry gets every entry, after the earlier ones of its watch. It must not keep or change the slice.

@@ -38,3 +38,22 @@ func PointsElsewhere(e rules.Evaluation) bool {
 		return aboutControl.isIn(e.Reasoning)
 	}
 }
+
+// IsHardlyFelt is true for a slowdown that few users can notice, or none. The reasoning may be nil.
+func IsHardlyFelt(why *rules.Reasoning) bool { return aboutUnfelt.isIn(why) || aboutMild.isIn(why) }
+
+// DoubtsHarm reports whether a guard has found that users may not suffer now. The reasoning may be nil.
+func DoubtsHarm(why *rules.Reasoning) bool {
+	doubts := []topic{aboutOddRequests, aboutRestart, aboutRetries, aboutEnded}
+	return why != nil && (why.ShowsNoLoss || slices.ContainsFunc(doubts, func(t topic) bool { return t.isIn(why) }))
+}
+
+// IsLimitedForGood reports whether no more of the same evidence lets a breach roll back by itself.
+func IsLimitedForGood(e rules.Evaluation) bool {
+	if e.Sign == SignOldFindings || IsInherited(e) {
+		return true
+	}
+	isOpenEnded := e.MaxPower < rules.PowerAuto && e.MaxPowerReason != "" && e.AutoRollbackExpectedAt.IsZero()
+	passing := []topic{aboutUndecided, aboutOrdinary, aboutStart, aboutFading, aboutEnded}
+	return isOpenEnded && !slices.ContainsFunc(passing, func(t topic) bool { return t.isIn(e.Reasoning) })
+}

@@ -230,6 +230,19 @@ func (x *Experiment) splitSteady() (latest, earlier step) {
 	return last.sum(), all[:len(all)-len(last)].sum()
 }
 
+// FindEndOfProgress returns until when a rollback that replaces the bad version step by step counts as going on, or zero.
+func (x *Experiment) FindEndOfProgress() time.Time {
+	isSlow := slices.ContainsFunc(x.steps, func(s step) bool { return s.bad.Requests() > 0 && s.at.Sub(x.EndedAt) >= x.Minute })
+	if !isSlow || x.movedAt.IsZero() {
+		return time.Time{}
+	}
+	latest, earlier := x.splitSteady()
+	if isClearlyLess(latest.badShare(), earlier.badShare(), false) { // traffic can move while all instances stay
+		return x.latest.at.Add(steadyMinutes * x.Minute)
+	}
+	return x.movedAt.Add(steadyMinutes * x.Minute)
+}
+
 // IsBadVersionGone is false if no label tells that.
 func (x *Experiment) IsBadVersionGone() bool { return x.latest.isBadGone }
 

@@ -52,6 +52,8 @@ type Now struct {
 	MendedRoute func() (name string, before float64)
 	// Rollback is zero until one has ended.
 	Rollback Finding
+	// ProgressEndsAt is until when that rollback visibly goes on; zero: it doesn't.
+	ProgressEndsAt time.Time
 	// HasJustCrashed says that a process which started since has gone down again.
 	HasJustCrashed bool
 	// IsRolledAway says that the series of the version that was rolled back have ended.

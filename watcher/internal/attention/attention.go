@@ -12,7 +12,7 @@ import (
 
 const (
 	// imminent is how soon a rollback must be due for its own page to be the first.
-	imminent = time.Minute
+	imminent, imminentIfOnce = time.Minute, 2 * time.Minute
 	// decisionDelay is how long after its time the evaluation comes that decides.
 	decisionDelay = 30 * time.Second
 	// promiseGrace is how late a rollback may be before people must hear of that. They were told a minute, and no second.
@@ -56,6 +56,8 @@ type News struct {
 	HarmGoesOn  bool
 	IsOver      bool // by current figures
 	HasChat     bool
+	// PagesOnce is the plan's page_once. IsKnownRollback marks one that people have decided on, or whose trouble has paged.
+	PagesOnce, IsKnownRollback bool
 }
 
 // Told is what the pager has got about an incident. The zero value is nothing.
@@ -109,6 +111,8 @@ func Decide(n News, told Told) Route {
 		return Chat
 	case n.IsOver && n.HasChat && !n.ChangesTask:
 		return Chat
+	case n.IsKnownRollback && n.PagesOnce && n.HasChat:
+		return Chat
 	case n.Kind == Other, n.Kind == Settled, n.Kind == Reminder, n.Kind == GraveHarm, !n.HasChat:
 		return Page
 	case told.isPromiseBroken(n), n.ChangesTask:
@@ -135,7 +139,16 @@ func (t Told) standsFor(n News) bool {
 	return t.PageSeq != 0 && (t.MissesWork || !n.MissesWork)
 }
 
-func (n News) isImminent() bool { return !n.RollbackAt.IsZero() && n.RollbackAt.Sub(n.At) <= imminent }
+func (n News) isImminent() bool { return IsImminent(n.RollbackAt, n.At, n.PagesOnce) }
+
+// IsImminent reports whether a rollback is due so soon that no one is asked. Its time may be zero.
+func IsImminent(rollbackAt, now time.Time, pagesOnce bool) bool {
+	soon := imminent
+	if pagesOnce {
+		soon = imminentIfOnce
+	}
+	return !rollbackAt.IsZero() && rollbackAt.Sub(now) <= soon
+}
 
 // isPromiseBroken is true if people may have gone back to sleep, and the rollback doesn't come.
 func (t Told) isPromiseBroken(n News) bool {

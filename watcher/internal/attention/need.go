@@ -26,7 +26,15 @@ func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
 		spec, _ := plan.FindRule(e.RuleName)
 		return e.Sign.MeansNoWork() && slices.Contains(r.BreachedRuleNames, e.RuleName) && spec.Severity != rules.SeverityInfo
 	})
-	return !isOnlyFailover(r) && (missesWork || r.IsNotifyOnlyDueToSafetyGuards())
+	switch {
+	case isOnlyFailover(r):
+		return false
+	case missesWork:
+		return true
+	case plan.Paging.OnHarm:
+		return mustPageForHarm(r, plan)
+	}
+	return r.IsNotifyOnlyDueToSafetyGuards()
 }
 
 func isOnlyFailover(r *authority.Ruling) bool {
@@ -42,7 +50,8 @@ func EndNeedsPerson(r *authority.Ruling, plan *rules.Plan, last []rules.Evaluati
 	}
 	spec, _ := plan.FindRule(r.DecidingRuleName)
 	isOnlyAboutResources := len(r.BreachedRuleNames) == 1 && spec.Kind == rules.KindResources && spec.Severity == rules.SeverityInfo
-	return !isOnlyFailover(r) && !isOnlyAboutResources
+	staysInChat := plan.Paging.OnHarm && isAllUnfelt(r, plan)
+	return !isOnlyFailover(r) && !isOnlyAboutResources && !staysInChat
 }
 
 // isUsualQuiet reports whether only requests are lacking, in hours that never have many.

@@ -23,6 +23,7 @@ type Row struct {
 	MayPageAfterEnd  bool // so it says who deployed what in the ended watch
 	IsSummarized     bool // events can cause it for any made-up service, so many become one message
 	HasFigures       bool // in its first sentence, where a number is no version
+	IsProgress       bool // a chat that takes only results doesn't get it
 	NeedsDeployment  bool // without one, the note is damaged
 }
 
@@ -46,17 +47,17 @@ var (
 var rows = map[string]Row{
 	// Events
 	"no-plan":           {Level: actions.LevelWarning, To: chat, IsSummarized: true, NeedsDeployment: true},
-	"older-event":       {Level: actions.LevelInfo, To: chat, IsSummarized: true},
+	"older-event":       {Level: actions.LevelInfo, To: chat, IsSummarized: true, IsProgress: true},
 	"newer-waits":       {Level: actions.LevelWarning, To: chat, MustBeUnderstood: true, NeedsDeployment: true},
-	"newer-cancelled":   {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true},
+	"newer-cancelled":   {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsProgress: true},
 	"deploy-failed":     {Level: actions.LevelWarning, To: chat},
 	"floor-lifted":      {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsSummarized: true},
 	"amended":           {IsSilent: true, NeedsDeployment: true},
 	"events-differ":     {Level: actions.LevelWarning, To: chat, NeedsDeployment: true},
-	"irreversible":      {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, NeedsDeployment: true},
+	"irreversible":      {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, NeedsDeployment: true, IsProgress: true},
 	"irreversible-late": {Level: actions.LevelUrgent, To: pageAndChat, MustBeUnderstood: true, MayPageAfterEnd: true, NeedsDeployment: true},
 	"not-ready":         {Level: actions.LevelWarning, To: chat},
-	"renamed":           {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true},
+	"renamed":           {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsProgress: true},
 
 	// The bake
 	"blind":            {Level: actions.LevelUrgent, To: pageAndChat},
@@ -67,15 +68,15 @@ var rows = map[string]Row{
 	"traffic-arrived":  {Level: actions.LevelGood, To: chat},
 	"grave-harm":       {Level: actions.LevelUrgent, To: pageAndChat, HasFigures: true},
 	"grave-harm-over":  {Level: actions.LevelGood, To: chat},
-	"cold-start":       {Level: actions.LevelWarning, To: chat, HasFigures: true},
+	"cold-start":       {Level: actions.LevelWarning, To: chat, HasFigures: true, IsProgress: true},
 	"cannot-judge":     {Level: actions.LevelWarning, To: chat},
 	"task":             {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"within-limit":     {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"callers":          {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"own-signs":        {HasOwnMessage: true},
 	"clock-set":        {Level: actions.LevelWarning, To: chat},
-	"extended":         {Level: actions.LevelWarning, To: chat, MustBeUnderstood: true},
-	"stage-passed":     {Level: actions.LevelGood, To: chat, HasFigures: true},
+	"extended":         {Level: actions.LevelWarning, To: chat, MustBeUnderstood: true, IsProgress: true},
+	"stage-passed":     {Level: actions.LevelGood, To: chat, HasFigures: true, IsProgress: true},
 	"stage-held":       {Level: actions.LevelWarning, To: chat, HasFigures: true},
 	"elsewhere":        {Level: actions.LevelWarning, To: chat},
 	"elsewhere-lifted": {Level: actions.LevelInfo, To: chat},
@@ -98,10 +99,10 @@ var rows = map[string]Row{
 	// What is live
 	"live-differs":    {Level: actions.LevelWarning, To: chat},
 	"live-matches":    {Level: actions.LevelGood, To: chat},
-	"version-matched": {Level: actions.LevelInfo, To: chat},
+	"version-matched": {Level: actions.LevelInfo, To: chat, IsProgress: true},
 	"discovered":      {Level: actions.LevelWarning, To: chat},
 	"control-found":   {IsSilent: true},
-	"target-found":    {Level: actions.LevelInfo, To: chat},
+	"target-found":    {Level: actions.LevelInfo, To: chat, IsProgress: true},
 
 	// Rollbacks
 	"rollback-undone":      {Level: actions.LevelUrgent, To: pageAndChat, MayPageAfterEnd: true},
@@ -114,7 +115,7 @@ var rows = map[string]Row{
 	"rollback-job":         {IsSilent: true},
 	"rollback-job-unclear": {Level: actions.LevelWarning, To: chat},
 	"worse-since-rollback": {Level: actions.LevelUrgent, To: pageAndChat},
-	"cannot-tell-yet":      {Level: actions.LevelInfo, To: chat, HasFigures: true},
+	"cannot-tell-yet":      {Level: actions.LevelInfo, To: chat, HasFigures: true, IsProgress: true},
 	"release-ended":        {Level: actions.LevelUrgent, To: pageAndChat, MayPageAfterEnd: true},
 	"release-rest":         {Level: actions.LevelWarning, To: chat},
 	"rest-unknown":         {Level: actions.LevelUrgent, To: pageAndChat, MayPageAfterEnd: true},

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/alertmanager"
+	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/internal/pace"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -17,6 +19,7 @@ type editionChanges struct {
 	Fewer   []editionChange `json:"no_longer"`
 	More    []editionChange `json:"newly"`
 	Secrets []editionChange `json:"secrets"`
+	Pages   []editionChange `json:"on_call"`
 }
 
 type editionChange struct {
@@ -37,7 +40,7 @@ func addChange(list *[]editionChange, service, format string, args ...any) {
 }
 
 func (p *Program) printEditionChanges(found configCheckResult, c configCheckOptions) error {
-	changes := editionChanges{Fewer: []editionChange{}, More: []editionChange{}, Secrets: []editionChange{}}
+	changes := editionChanges{Fewer: []editionChange{}, More: []editionChange{}, Secrets: []editionChange{}, Pages: []editionChange{}}
 	var problems configs.Problems
 	for daemon, plans := range found.plansByDaemonConfig {
 		if daemon == nil {
@@ -72,6 +75,9 @@ func (e *editionChanges) addFiles(daemon *configs.DaemonConfig, plans []rules.Pl
 	if !daemon.HTTP.GuardsReady && moved.HTTP.GuardsReady && hasSecretForEvents(daemon) {
 		addChange(&e.Secrets, "", "Whoever runs bakewatch ready against %s needs the secret of /events (guard_ready).", daemon.FilePath)
 	}
+	for _, name := range slices.Sorted(maps.Keys(daemon.Channels)) {
+		e.addChannel(name, daemon.Channels[name], moved.Channels[name])
+	}
 	if daemon.DerivesPlans("") {
 		addChange(&e.More, "", "The plans of [workloads] change in the same ways. They aren't listed, because they come from the cluster.")
 	}
@@ -89,6 +95,26 @@ func (e *editionChanges) addFiles(daemon *configs.DaemonConfig, plans []rules.Pl
 		e.addPlan(before, byFile[before.File])
 	}
 	return problems
+}
+
+func (e *editionChanges) addChannel(name string, was, now configs.ChannelOrExecutorConfig) {
+	if was.ChatFilter() != now.ChatFilter() {
+		addChange(&e.Pages, "", "Channel %s gets results and problems, but no progress (messages).", name)
+	}
+	switch before := was.Options.(type) {
+	case *pagerduty.Options:
+		if after, _ := now.Options.(*pagerduty.Options); after.AlertsOnRollback && !before.AlertsOnRollback {
+			addChange(&e.Pages, "", "Channel %s gets an alert for each automatic rollback, which wakes people unless its service gives warnings a low urgency (alert_on_rollback).", name)
+		}
+	case *alertmanager.Options:
+		after, _ := now.Options.(*alertmanager.Options)
+		if after.NamesBySeverity && !before.NamesBySeverity {
+			addChange(&e.Pages, "", `Channel %s renames its warnings and infos. Match alertname=~"BakewatchRollback.*" in routes and silences (name_by_severity).`, name)
+		}
+		if after.KeepsOutageCritical && !before.KeepsOutageCritical {
+			addChange(&e.Pages, "", "Channel %s gets a critical alert while a major outage is rolled back (keep_outage_critical).", name)
+		}
+	}
 }
 
 func hasSecretForEvents(d *configs.DaemonConfig) bool {
@@ -111,6 +137,12 @@ func (e *editionChanges) addPlan(before, after rules.Plan) {
 	}
 	if before.Pace != after.Pace && after.Pace == pace.Quick {
 		addChange(&e.More, before.Service, "Errors that don't fall end the warm-up early, and a late major outage gets only 5m to end (pace).")
+	}
+	if after.Paging.OnHarm && !before.Paging.OnHarm {
+		addChange(&e.Pages, before.Service, "Harm that stays live pages when it is proven. During a disarm, and for another cause, only a major outage pages early (page_on_harm).")
+	}
+	if after.Paging.Once && !before.Paging.Once {
+		addChange(&e.Pages, before.Service, "A rollback that people know of doesn't page, nor a question within 2m of an automatic one (page_once).")
 	}
 	if !slices.Equal(before.NotificationChannels.PagingChannels, after.NotificationChannels.PagingChannels) {
 		addChange(&e.More, before.Service, "Pages also go to %s, from [notify] in the config file (merge_rules).", rules.JoinAnd(after.NotificationChannels.PagingChannels))
@@ -141,6 +173,7 @@ func (e *editionChanges) print(out terminalPrinter, edition string) {
 		{"No longer rolled back or blocked with edition " + edition, e.Fewer},
 		{"Newly rolled back or blocked", e.More},
 		{"Newly needs a secret", e.Secrets},
+		{"Changes for on-call", e.Pages},
 	} {
 		out.printLine(noStyle, "%s:", part.title)
 		if len(part.changes) == 0 {

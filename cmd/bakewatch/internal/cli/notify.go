@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/cmd/internal/pagers"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
 	"github.com/bakewatch/bakewatch/rules"
@@ -26,8 +27,10 @@ func newSendTestMessageCommand(p *Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test CHANNEL",
 		Short: "Send a test message over a channel",
-		Long: `Send a test message over a [channel.NAME] of the config file. The daemon doesn't need to run. An
-incident that this opens is closed at once.
+		Long: `Send a test message over a [channel.NAME] of the config file. The daemon doesn't need to run.
+
+A pager gets each kind of event: an alert of each severity and, in PagerDuty, a change event. The alerts
+are resolved at once, but may still notify whoever is on call.
 
 Exits 1 if the message couldn't be delivered.`,
 		Example: "  bakewatch notify test slack-checkout --config /etc/bakewatch/bakewatch.toml",
@@ -64,6 +67,8 @@ type testMessageDelivery struct {
 	Destination          string `json:"where,omitempty"`
 	Receipt              string `json:"receipt,omitempty"`
 	IncidentCloseReceipt string `json:"closed,omitempty"`
+	// Kinds are all that a pager got.
+	Kinds []testedKind `json:"kinds,omitempty"`
 }
 
 func (p *Program) loadNotificationChannel(file, name string) (configuredChannel, error) {
@@ -104,17 +109,12 @@ func (c configuredChannel) sendTestMessageAndCloseIncident(ctx context.Context, 
 	if described, does := c.notifier.(interface{ Describe() string }); does {
 		result.Destination = described.Describe()
 	}
+	if pager, isPager := pagers.AsPager(c.channelName, c.notifier); isPager {
+		return c.testPager(ctx, pager, m, result)
+	}
 	var err error
-	if result.Receipt, err = c.sendMessage(ctx, "first", m); err != nil {
-		return result, err
-	}
-	m.IncidentState, m.Level, m.Title = actions.AttentionResolved, actions.LevelGood, "The test from Bakewatch is over"
-	if follower, keeps := c.notifier.(actions.IncidentNotifier); keeps && follower.WantsMessageForOtherAudience(m) {
-		if result.IncidentCloseReceipt, err = c.sendMessage(ctx, "last", m); err != nil {
-			return result, fmt.Errorf("the message was delivered, but closing it failed, so close it yourself: %w", err)
-		}
-	}
-	return result, nil
+	result.Receipt, err = c.sendMessage(ctx, "first", m)
+	return result, err
 }
 
 // sendMessage tries once.
@@ -149,6 +149,13 @@ func (p *Program) printTestMessageDelivery(t testMessageDelivery) error {
 	out.printLine(greenStyle, "The message was delivered: %s", t.Receipt)
 	if t.IncidentCloseReceipt != "" {
 		out.printLine(noStyle, "The incident was closed again: %s", t.IncidentCloseReceipt)
+	}
+	for _, k := range t.Kinds[min(1, len(t.Kinds)):] {
+		if k.CloseReceipt == "" {
+			out.printLine(greenStyle, "A %s was delivered too.", k.Receipt)
+		} else {
+			out.printLine(greenStyle, "The severity %s was delivered too, and closed again: %s", k.Kind, k.Receipt)
+		}
 	}
 	return nil
 }

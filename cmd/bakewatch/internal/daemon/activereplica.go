@@ -55,6 +55,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	if err != nil {
 		return err
 	}
+	defer d.sender.Alerts.Unload()
 	if err := d.loadLanesWithRetries(ctx, owner); err != nil {
 		return err
 	}
@@ -180,7 +181,7 @@ func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) er
 		if err := owner.LoadJournal(ctx); err != nil {
 			return err
 		}
-		return errors.Join(d.intake.Deriver.Restore(ctx), d.rollbackSwitch.KeepJournaledOrders(ctx, d.journal, d.partition.Name))
+		return errors.Join(d.sender.Alerts.Load(ctx), d.intake.Deriver.Restore(ctx), d.rollbackSwitch.KeepJournaledOrders(ctx, d.journal, d.partition.Name))
 	}, retryUntilDone(ctx), func(err error, pause time.Duration) {
 		d.health.loadErr.Store(&err)
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)

@@ -159,6 +159,7 @@ func (d *Daemon) wire() {
 	d.intake = &intake.Receiver{Inventory: cluster.NewInventory(d.clock.Now, log), Settings: d.settings, Partition: d.partition, Conn: conn, Facts: facts, Clock: d.clock, Metrics: d.metrics, Log: log, UnverifiedLetters: rate.NewLimiter(1, 100)}
 	d.intake.Deriver = &derive.Deriver{Catalog: d.cfg.ComponentCatalog, Store: facts, Now: d.clock.Now, Log: log}
 	d.sender = &notify.Sender{Settings: d.settings, Partition: d.partition, Conn: conn, Journal: d.journal, LinkSigner: d.identities.newLinkSigner, Clock: d.clock, Metrics: d.metrics, Log: log}
+	d.sender.Alerts.Store = notify.AlertStore{Facts: facts}
 	d.sender.Logs = &logs.Job{
 		Config:         func() *configs.DaemonConfig { return d.settings.Load().DaemonConfig },
 		ListContainers: d.intake.Inventory.ListContainers, FollowUp: d.sender.SendLogErrors, Now: d.clock.Now, Log: log,
@@ -291,6 +292,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("NATS", d.health.watchStore)
 	beside.startTask("flow", func(ctx context.Context) error { d.natsConn.MonitorFlow(ctx); return nil })
 	beside.startTask("retention", func(ctx context.Context) error { return d.health.retention.Run(ctx, d.role.isActive.Load) })
+	beside.startTask("alerts", d.sender.RepeatAlerts)
 	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
 	beside.startTask("plans", d.loader.Watcher.Run)
 	beside.startTask("reloads", func(ctx context.Context) error {

@@ -46,7 +46,7 @@ type member struct {
 	service   string
 	image     release.NewImage
 	lastSeq   uint64
-	hasChat   bool // a chat has confirmed a message
+	hasChat   bool // a chat has confirmed a message, or has left out the first
 	incident  *incident
 	trouble   event
 	own       *page // nil: it has never paged

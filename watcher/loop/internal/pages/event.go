@@ -143,7 +143,7 @@ func (v *event) readEnd(w *watcher.Watch, outcome watcher.WatchOutcome) {
 }
 
 func (v event) confirmsChat() bool {
-	return v.delivery != nil && v.delivery.IsConfirmed() && v.delivery.Audience == actions.AudienceChat
+	return v.delivery != nil && v.delivery.Audience == actions.AudienceChat && (v.delivery.IsConfirmed() || v.delivery.IsLeftOut)
 }
 
 func (v event) failsToDeliver(p *page) bool {

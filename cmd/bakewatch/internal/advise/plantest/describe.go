@@ -30,7 +30,7 @@ func (r *testRun) describeState(withMessageTexts bool) (lines []string) {
 	for _, m := range r.messages {
 		lines = append(lines, fmt.Sprintf("Message to %s after %s: %s", m.channel, rules.Duration(m.At.Sub(r.start)), m.Title))
 		if withMessageTexts {
-			for _, line := range m.Lines {
+			for _, line := range m.lines() {
 				lines = append(lines, "  "+line)
 			}
 		}

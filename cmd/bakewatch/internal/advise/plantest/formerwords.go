@@ -7,6 +7,8 @@ import (
 
 // formerWords turns the body of a message into that of released versions, whose plan tests may quote it.
 var formerWords = strings.NewReplacer(
+	"It stays live unless more goes wrong", "Bakewatch keeps watching, and may roll back once this deployment is clearly the cause",
+	"It may still be a cold start, so the rollback waits for the end of the warm-up.", "No other version has enough traffic to compare with now, so more evidence is needed.",
 	"If the change is intended", "If the change is meant",
 	"The change is intended", "The change is meant",
 	"successful responses", "good answers",
@@ -35,8 +37,21 @@ var formerWords = strings.NewReplacer(
 	"Bakewatch changes nothing more, and tells", "Bakewatch does nothing more. It tells",
 )
 
-var percentileLimit = regexp.MustCompile(`Your p[\d.]+ limit allows`)
+var (
+	percentileLimit = regexp.MustCompile(`Your p[\d.]+ limit allows`)
+	staysLive       = regexp.MustCompile(`, \S+ stays live unless more goes wrong`)
+)
 
 func inFormerWords(text string) string {
+	text = staysLive.ReplaceAllString(text, ", Bakewatch rolls back only if it finds clearer evidence")
 	return percentileLimit.ReplaceAllString(formerWords.Replace(text), "Limit:")
+}
+
+// hadText reports whether a released version had the text in this message. Their questions had all the details.
+func (m sentMessage) hadText(text string) bool {
+	whole := m.text()
+	if m.Question != nil {
+		whole += "\n" + m.Title + "\n" + strings.Join(m.Question.Details, "\n")
+	}
+	return strings.Contains(whole, text) || strings.Contains(inFormerWords(whole), text)
 }

@@ -43,7 +43,7 @@ func (r *testRun) checkMessage(f messageFilter, isWanted bool) error {
 		return fmt.Errorf("channel %w", err)
 	}
 	i := slices.IndexFunc(r.messages, func(m sentMessage) bool {
-		hasText := strings.Contains(m.text(), f.text) || isWanted && strings.Contains(inFormerWords(m.text()), f.text)
+		hasText := strings.Contains(m.text(), f.text) || isWanted && m.hadText(f.text)
 		return (f.channel == "" || m.channel == f.channel) && (f.topic == "" || m.Topic == f.topic) && hasText
 	})
 	switch {

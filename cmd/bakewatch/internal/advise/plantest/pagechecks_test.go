@@ -40,7 +40,7 @@ var (
 	commandPattern = regexp.MustCompile(`^(To|More)\b.*: bakewatch |^To replace it|^To undo it`)
 	harmPattern    = regexp.MustCompile(`Usual(ly)?: |same minutes|^It began |Counted since|^Look at |^Also seen in`)
 	oddsPattern    = regexp.MustCompile(`to 1, needed`)
-	promisePattern = regexp.MustCompile(`(It|\d\S*) stays live|won't roll back by itself\.`)
+	promisePattern = regexp.MustCompile(`(?m)(It|\d\S*) stays live(\.|$| although)|won't roll back by itself\.`)
 )
 
 // findFaultOfPage returns "" for a good message.
@@ -53,6 +53,8 @@ func findFaultOfPage(m actions.Message, later []actions.Message) string {
 	case m.Level == actions.LevelGood: // a pass says what it rests on
 	case oddsPattern.MatchString(text):
 		return "it has odds"
+	case m.Question.HasSummary() && len(strings.Fields(m.Title+" "+strings.Join(m.Lines, " "))) > 60:
+		return "it has over 60 words before its link"
 	case len(waitingPattern.FindAllString(text, -1)) > 1:
 		return "it has several reasons for waiting"
 	case promisePattern.MatchString(text) && slices.ContainsFunc(later, rollsBackAlone):
@@ -64,8 +66,8 @@ func findFaultOfPage(m actions.Message, later []actions.Message) string {
 }
 
 var patternsOfAnswers = map[string]*regexp.Regexp{
-	"what was deployed":   regexp.MustCompile(`(?m)^Deployed .*\d\d:\d\d UTC`),
-	"why it is suspected": regexp.MustCompile(`\bcause\b|at fault|requests a rollback`),
+	"what was deployed":   regexp.MustCompile(`(?m)^Deployed .*\d\d:\d\d UTC|Deployed (by .+ )?(\w+ ago|just now)\.`),
+	"why it is suspected": regexp.MustCompile(`\bcause\b|at fault|requests a rollback|what these services share`),
 	"what happens next":   regexp.MustCompile(coursePattern.String() + `|stays live|unless someone objects|nothing (more|is judged)|(can't|won't|doesn't) roll back`),
 	"what to type":        regexp.MustCompile(`: bakewatch `),
 }

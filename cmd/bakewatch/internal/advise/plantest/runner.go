@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -78,6 +79,7 @@ type testedConfig struct {
 	buildRules                func(rules.Plan) ([]rules.Rule, error)
 	overallBudget             *rules.UnattendedRollbackBudget
 	channelNames, logChannels []string
+	chatFilters               map[string]paging.Filter
 	hasDaemonConfig           bool
 	onMessage                 func(*Test, actions.Message)
 	onEntry                   func(watcher.Entry)
@@ -94,6 +96,10 @@ func (r Runner) loadConfig(script *Script) (testedConfig, error) {
 		}
 		c.hasDaemonConfig, c.overallBudget, c.channelNames = true, daemon.UnattendedRollbackBudgets.AllLanes, slices.Collect(maps.Keys(daemon.Channels))
 		c.logChannels = append(c.logChannels, daemon.LogChannelNames()...)
+		c.chatFilters = map[string]paging.Filter{}
+		for name, channel := range daemon.Channels {
+			c.chatFilters[name] = channel.ChatFilter()
+		}
 	}
 	plans, problems := configs.LoadAndCheckPlanFiles(paths, daemon, r.Catalog)
 	if problems.HasErrors() {

@@ -62,7 +62,17 @@ type sentMessage struct {
 	channel string
 }
 
-func (m sentMessage) text() string { return m.Title + "\n" + strings.Join(m.Lines, "\n") }
+// text is what people read.
+func (m sentMessage) text() string {
+	return strings.Join(slices.Concat([]string{m.Title}, m.lines()), "\n")
+}
+
+func (m sentMessage) lines() []string {
+	if m.Question == nil {
+		return m.Lines
+	}
+	return slices.Concat(m.Lines, m.Question.Notes)
+}
 
 // runTest stops at the first step that fails, because later ones build on it.
 func runTest(ctx context.Context, config testedConfig, script *Script, test *Test) (Status, []string) {
@@ -92,7 +102,7 @@ func (r *testRun) startSimulation(archive *embedded.Archive, test *Test, looksLa
 	r.past = sampler.past
 	r.simulation, err = simulation.New(r.ctx, simulation.Config{
 		Start: r.start, Plans: r.plans, Sampler: sampler, BuildRules: r.buildRules, OverallBudget: r.overallBudget, LogChannels: r.logChannels,
-		LooksLater: looksLater, FollowsUp: true, StartsControls: true,
+		LooksLater: looksLater, FollowsUp: true, StartsControls: true, ChatFilters: r.chatFilters,
 		OnEntry: func(entries []watcher.Entry) { r.recordEntry(entries[len(entries)-1]) },
 		OnMessage: func(channel string, m actions.Message) {
 			if r.onMessage != nil {

@@ -79,6 +79,11 @@ func (j *Job) RestoreErrors(d Delivery, m actions.Message) actions.Message {
 const linesBeforeErrors = 1
 
 func insertLines(m actions.Message, lines []string) actions.Message {
+	if m.Question.HasSummary() { // they would put off its link
+		q := *m.Question
+		q.Notes, m.Question = slices.Concat(lines, q.Notes), &q
+		return m
+	}
 	m.Lines = slices.Insert(slices.Clone(m.Lines), min(linesBeforeErrors, len(m.Lines)), lines...)
 	return m
 }

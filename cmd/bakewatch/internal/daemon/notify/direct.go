@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/internal/pagers"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -18,6 +19,11 @@ func (s *Sender) sendNow(ctx context.Context, to actions.Notifier, channel, key 
 	ctx, cancel := context.WithTimeout(ctx, actions.MaxNotifyTimeout)
 	defer cancel()
 	m.Cluster = s.Settings.AtStart.ClusterName
+	if pager, isPager := s.findPager(channel, to); isPager {
+		m.At = cmp.Or(m.At, s.Clock.Now())
+		_, err := s.Alerts.Deliver(ctx, pager, pagers.News{Message: m, Key: key + "-" + channel, IsAddressed: true}, nil)
+		return err
+	}
 	_, err := to.Notify(ctx, key+"-"+channel, m)
 	s.Metrics.CountMessage(channel, err)
 	return s.trackOutage(channel, err)
@@ -118,11 +124,7 @@ func newBrokenPlanMessage(plan rules.Plan, problems configs.Problems) actions.Me
 }
 
 func (s *Sender) sendBrokenPlanMessage(ctx context.Context, name string, channel actions.Notifier, key string, m actions.Message) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
-	defer cancel()
-	_, err := channel.Notify(ctx, "plan-"+key+"-"+name, m)
-	s.Metrics.CountMessage(name, err)
-	if err != nil {
+	if err := s.sendNow(context.WithoutCancel(ctx), channel, name, "plan-"+key, m); err != nil {
 		s.Log.Error("notifying about an invalid plan failed", "channel", name, "service", m.Service, "err", err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/cmd/internal/pagers"
 	"github.com/bakewatch/bakewatch/integrations/email"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web"
@@ -39,6 +40,7 @@ type Sender struct {
 	Metrics    *metrics.Metrics
 	Logs       *logs.Job
 	Log        *slog.Logger
+	Alerts     pagers.Book
 
 	outagesMu sync.Mutex
 	outages   map[string]*outage.Tracker // by channel
@@ -135,15 +137,20 @@ func (s *Sender) Deliver(ctx context.Context, owner *loop.Owner, now *settings.S
 	n := entryNotification{ownerOfAllLanes: owner, channelName: channel, entry: e, notificationChannelsOfWatch: notificationChannelsOfWatch(now, history)}
 	message, audiences := messages.BuildMessageAboutLastEntry(history)
 	notifier := now.Notifiers[channel]
-	if follower, keeps := notifier.(actions.IncidentNotifier); keeps && len(audiences) > 0 && follower.WantsMessageForOtherAudience(message) {
-		s.followIncident(ctx, &n, message, history)
-		audiences = actions.AllAudiences() // it keeps incidents up to date, regardless of the audience
+	audience, isAddressed := messages.AudienceForChannel(channel, n.notificationChannelsOfWatch, audiences)
+	isLeftOut := audience == actions.AudienceChat && !now.DaemonConfig.Channels[channel].ChatFilter().Takes(message.Rank)
+	if isLeftOut && e.Kind == watcher.EntryWatchOpened { // the watch must know that it has a chat
+		if err := owner.RecordDeliveryResult(ctx, e.Lane, watcher.NotificationDelivery{Channel: channel, Audience: audience, NotifiedEntrySeq: e.Seq, IsLeftOut: true}); err != nil {
+			return err
+		}
 	}
-	audience, heard := messages.AudienceForChannel(channel, n.notificationChannelsOfWatch, audiences)
-	n.message, n.shouldSend = messages.AdaptToAudience(message, audience, e), heard
+	n.message, n.shouldSend = messages.AdaptToAudience(message, audience, e), isAddressed && !isLeftOut
 	n.message.Cluster = s.Settings.AtStart.ClusterName
 	n.message = s.AddWatchLink(ctx, now.DaemonConfig.Channels[channel], n.message)
 	n.message = s.addLogErrors(n)
+	if pager, isPager := s.findPager(channel, notifier); isPager && len(audiences) > 0 {
+		return s.deliverToPager(ctx, n, pager, history)
+	}
 	if threader, ok := notifier.(actions.ThreadNotifier); ok && e.EffectiveWatchSeq() != 0 {
 		return s.notifyThreadAndUpdateOldMessages(ctx, n, threader)
 	}
@@ -177,7 +184,7 @@ type entryNotification struct {
 }
 
 func (s *Sender) sendAndRecordDelivery(ctx context.Context, n entryNotification, notify func(context.Context, string, actions.Message) (string, error)) error {
-	receipt, err := notify(ctx, fmt.Sprintf("%d-%s", n.entry.Seq, n.channelName), n.message)
+	receipt, err := notify(ctx, n.key(), n.message)
 	s.Metrics.CountMessage(n.channelName, err)
 	err = s.trackOutage(n.channelName, err)
 	if err != nil {
@@ -187,6 +194,12 @@ func (s *Sender) sendAndRecordDelivery(ctx context.Context, n entryNotification,
 	if receipt == "" {
 		return nil
 	}
+	return n.recordDelivery(ctx, receipt)
+}
+
+func (n entryNotification) key() string { return fmt.Sprintf("%d-%s", n.entry.Seq, n.channelName) }
+
+func (n entryNotification) recordDelivery(ctx context.Context, receipt string) error {
 	return n.ownerOfAllLanes.RecordDeliveryResult(ctx, n.entry.Lane, watcher.NotificationDelivery{
 		Channel: n.channelName, Audience: n.message.Audience, NotifiedEntrySeq: n.entry.Seq, Receipt: receipt,
 	})
@@ -208,6 +221,7 @@ func notificationChannelsOfWatch(now *settings.Snapshot, history []watcher.Entry
 	notify := plan.NotificationChannels
 	notify.PagingChannels = append(slices.Clip(notify.PagingChannels), messages.PagingChannelsOfAskedGroups(history)...)
 	last := history[len(history)-1]
+	notify = withCurrentChannels(notify, now, last.Lane)
 	if messages.PagesApprovers(last) {
 		notify.PagingChannels = messages.ChannelsOfApprovers(last)
 		return notify
@@ -218,6 +232,32 @@ func notificationChannelsOfWatch(now *settings.Snapshot, history []watcher.Entry
 		}
 	}
 	return notify
+}
+
+// withCurrentChannels adds those of the lane's plan of today, if the config file has lost one that the watch began with.
+func withCurrentChannels(of rules.NotificationChannels, now *settings.Snapshot, lane rules.LaneID) rules.NotificationChannels {
+	isGone := func(name string) bool { return now.Notifiers[name] == nil }
+	for _, plan := range now.PlansInForce {
+		if plan.Service != lane.Service || !plan.CoversEnvironment(lane.Environment) {
+			continue
+		}
+		if slices.ContainsFunc(of.PagingChannels, isGone) {
+			of.PagingChannels = slices.Concat(of.PagingChannels, plan.NotificationChannels.PagingChannels)
+		}
+		if slices.ContainsFunc(of.ChatChannels, isGone) {
+			of.ChatChannels = slices.Concat(of.ChatChannels, plan.NotificationChannels.ChatChannels)
+		}
+	}
+	return of
+}
+
+// ReadPlanOfWatch returns nil if the journal no longer has it.
+func (s *Sender) ReadPlanOfWatch(ctx context.Context, watch uint64) (*rules.Plan, error) {
+	entries, err := s.Journal.ReadWatchByNumber(ctx, watch)
+	if errors.Is(err, watcher.ErrNotFound) {
+		return nil, nil
+	}
+	return messages.PlanFromEntries(entries), err
 }
 
 func (s *Sender) recordUndeliveredNotification(ctx context.Context, owner *loop.Owner, channel string, e watcher.Entry, err error) {
