@@ -52,7 +52,7 @@ func (p *Provider) VerifyBearerToken(ctx context.Context, token string) (subject
 	if !slices.ContainsFunc(verified.Audience, isAccepted) {
 		return "", actions.MarkErrorPermanent(fmt.Errorf("the token's audience is %q, want one of %q", verified.Audience, p.bearerTokenAudiences))
 	}
-	return p.configuredSubOrVerifiedEmail(verified)
+	return p.configuredSubOrVerifiedEmail(verified, bearerTokenLacksEmail)
 }
 
 // AuthorizationURL returns the URL of the provider's login page. State, nonce and PKCE verifier must be new and secret.
@@ -86,5 +86,5 @@ func (p *Provider) ExchangeCode(ctx context.Context, code, nonce, verifier strin
 	if nonce == "" || verified.Nonce != nonce {
 		return "", actions.MarkErrorPermanent(errors.New("the token belongs to another login: its nonce differs"))
 	}
-	return p.configuredSubOrVerifiedEmail(verified)
+	return p.configuredSubOrVerifiedEmail(verified, p.explainMissingEmail())
 }

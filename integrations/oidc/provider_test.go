@@ -72,11 +72,11 @@ func TestVerifyBearerToken(t *testing.T) {
 		"expired":                                    {withDefaultOptions, func(c jwt.MapClaims) { c["exp"] = time.Now().Add(-time.Second).Unix() }, "", "expired"},
 		"no expiry":                                  {withDefaultOptions, func(c jwt.MapClaims) { delete(c, "exp") }, "", "expired"},
 		"not valid yet":                              {withDefaultOptions, func(c jwt.MapClaims) { c["nbf"] = time.Now().Add(time.Hour).Unix() }, "", "nbf"},
-		"no sub":                                     {withDefaultOptions, func(c jwt.MapClaims) { delete(c, "sub") }, "", "no sub"},
+		"no sub":                                     {withDefaultOptions, func(c jwt.MapClaims) { delete(c, "sub") }, "", `no claim "sub"`},
 		"unverified email":                           {withEmailAsSubject, func(c jwt.MapClaims) { c["email_verified"] = false }, "", "hasn't verified"},
 		"no email_verified":                          {withEmailAsSubject, func(c jwt.MapClaims) { delete(c, "email_verified") }, "", "hasn't verified"},
 		"email_verified as a string":                 {withEmailAsSubject, func(c jwt.MapClaims) { c["email_verified"] = "true" }, "", "can't read"},
-		"no email":                                   {withEmailAsSubject, func(c jwt.MapClaims) { delete(c, "email") }, "", "no email"},
+		"no email":                                   {withEmailAsSubject, func(c jwt.MapClaims) { delete(c, "email") }, "", `no claim "email": the provider must`},
 		"email with a Kelvin sign instead of a K": {withEmailAsSubject, func(c jwt.MapClaims) { c["email"] = "\u212Aim@example.com" }, "\u212Aim@example.com", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -166,6 +166,30 @@ func TestInvalidLoginsAreRejected(t *testing.T) {
 			}
 			if subject, err := client.ExchangeCode(t.Context(), code, test.nonce, test.verifier); subject != "" || !hasErrorClass(err, actions.ErrorClassPermanent) {
 				t.Errorf("%q, %v", subject, err)
+			}
+		})
+	}
+}
+
+func TestLoginWithoutEmailAdvisesTheScopeOnlyIfItWasNotRequested(t *testing.T) {
+	for name, test := range map[string]struct {
+		scopes       []string
+		advisesScope bool
+	}{
+		"by default":   {nil, false},
+		"listed":       {[]string{"profile", "email"}, false},
+		"other scopes": {[]string{"profile"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			at, client := newFakeProviderAndClient(t, func(o *oidc.Options) { o.SubjectClaim, o.Scopes = "email", test.scopes })
+			address, err := client.AuthorizationURL(t.Context(), "a-state", "a-nonce", pkceVerifier)
+			if err != nil {
+				t.Fatal(err)
+			}
+			code := at.LogInAndGetRedirectURL(t, address, oidctest.User{Subject: "9"}).Query().Get("code")
+			_, err = client.ExchangeCode(t.Context(), code, "a-nonce", pkceVerifier)
+			if err == nil || !strings.Contains(err.Error(), "must put the claim into the ID token") || strings.Contains(err.Error(), "add the scope") != test.advisesScope {
+				t.Errorf("got %v", err)
 			}
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -30,11 +31,22 @@ func (p *Provider) redactAndClassifyError(ctx context.Context, what string, err 
 	return actions.MarkErrorPermanent(redacted)
 }
 
-// configuredSubOrVerifiedEmail returns the configured claim: sub or email.
-func (p *Provider) configuredSubOrVerifiedEmail(token *oidc.IDToken) (string, error) {
+// explainMissingEmail is for a browser's login. Some providers give the address only at their UserInfo endpoint, even with the scope.
+func (p *Provider) explainMissingEmail() string {
+	if slices.Contains(p.oauthConfigWithoutURLs.Scopes, "email") {
+		return `the ID token has no claim "email", although Bakewatch requested that scope: the provider must put the claim into the ID token`
+	}
+	return `the ID token has no claim "email": add the scope "email" to scopes in [http.oidc], and the provider must put the claim into the ID token`
+}
+
+// bearerTokenLacksEmail names no scope, because the sender has requested the token.
+const bearerTokenLacksEmail = `the token has no claim "email": the provider must put the claim into the token`
+
+// configuredSubOrVerifiedEmail returns the configured claim: sub or email. withoutEmail is the error if that is missing.
+func (p *Provider) configuredSubOrVerifiedEmail(token *oidc.IDToken, withoutEmail string) (string, error) {
 	if !p.usesEmailClaim {
 		if token.Subject == "" {
-			return "", actions.MarkErrorPermanent(errors.New("the token has no sub"))
+			return "", actions.MarkErrorPermanent(errors.New(`the token has no claim "sub": the provider must put the claim into the token`))
 		}
 		return token.Subject, nil
 	}
@@ -47,7 +59,7 @@ func (p *Provider) configuredSubOrVerifiedEmail(token *oidc.IDToken) (string, er
 	}
 	switch {
 	case claims.Email == "":
-		return "", actions.MarkErrorPermanent(errors.New(`the token has no email: add the scope "email"`))
+		return "", actions.MarkErrorPermanent(errors.New(withoutEmail))
 	case !claims.Verified:
 		return "", actions.MarkErrorPermanent(fmt.Errorf("the provider hasn't verified the address %q, so it may belong to someone else", actions.TruncateText(claims.Email, 200)))
 	}
