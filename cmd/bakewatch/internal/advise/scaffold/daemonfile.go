@@ -49,6 +49,18 @@ func RenderDaemonFile(a PrometheusAddress) string {
 # [executor.deployer]
 # use     = "exec"
 # command = ["./rollback.sh"]
+
+# To answer a page from a phone, uncomment this with your address and names. A plan asks with authority = [{ decide = "ask" }].
+# In web.yml, write basic_auth_users: {ana: HASH, ben: HASH}. htpasswd -nBC 10 ana asks for her password, and prints ana:HASH.
+# [http]
+# external_url    = "https://bakewatch.example.com"  # pages link here: your HTTPS proxy to 127.0.0.1:9595
+# trusted_proxies = ["127.0.0.1/32"]
+# web_config_file = "web.yml"
+# [person]
+# ana.basic = "ana"
+# ben.basic = "ben"
+# [group.oncall]
+# people = ["ana", "ben"]
 `
 }
 
