@@ -15,7 +15,7 @@ mode: notify
 control: false
 # Address of your Prometheus. Without it, only the state of pods is judged.
 prometheus: ""
-# Where links in messages and Events lead. The default fits kubectl port-forward. Behind an Ingress, set it, or its host is refused.
+# Where links in messages and Events lead. The default fits kubectl port-forward, but no phone: see docs/kubernetes.md. Behind an Ingress, set it, or its host is refused.
 externalURL: http://localhost:9595
 
 # Any TOML of the config file. Its keys win over the chart's.

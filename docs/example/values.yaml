@@ -3,6 +3,9 @@ edition: "2027"
 namespaces: [shop]
 mode: enforce
 prometheus: http://prometheus-operated.monitoring:9090
+externalURL: https://bakewatch.example.com
+networkPolicy:
+  namespaces: [ingress-nginx]   # where your Ingress controller runs
 control: true
 helm:
   rollback: true   # lets Bakewatch read and write all Secrets of the namespaces
