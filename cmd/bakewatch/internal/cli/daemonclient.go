@@ -173,7 +173,7 @@ func (p *Program) withDaemonClient(ctx context.Context, do func(*daemonClient) e
 	defer cancel()
 	daemon, err := p.connectToDaemon(dialing, to)
 	if err != nil {
-		return &exitError{exitCode: exitCodeFailed, err: err, hint: to.hintAfterFailedConnection()}
+		return &exitError{exitCode: exitCodeFailed, err: err, hint: to.hintAfterFailedConnection() + p.suggestConnections(to)}
 	}
 	defer daemon.close()
 	p.httpCaller = daemon.httpCaller

@@ -69,6 +69,9 @@ func (p *Program) printErrorAndReturnExitCode(err error) int {
 	if hint := cmp.Or(hintOfHTTPError(err), cmp.Or(e, &exitError{}).hint); hint != "" {
 		fmt.Fprintln(p.stderr, hint)
 	}
+	if suggestion := p.suggestLogin(err); suggestion != "" {
+		fmt.Fprintln(p.stderr, suggestion)
+	}
 	if refusal, ok := errors.AsType[*olderDaemonError](err); ok {
 		fmt.Fprintln(p.stderr, toPrintableLine(refusal.advise()))
 	}

@@ -25,6 +25,7 @@ type Program struct {
 
 	configuredExecutors map[string]configs.ChannelOrExecutorConfig // from the daemon's file; nil if it wasn't read
 
+	command              *cobra.Command // the running one; nil before it starts
 	outputFormat         outputFormat
 	connectionFlagValues connectionOptions
 	signingKeyFile       string // empty: requests aren't signed
@@ -91,7 +92,7 @@ type commandFunc func(cmd *cobra.Command, args []string) error
 // toCobraRunFunc runs a command and sets hasCommandStarted.
 func (p *Program) toCobraRunFunc(do commandFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		p.hasCommandStarted = true
+		p.command, p.hasCommandStarted = cmd, true
 		return do(cmd, args)
 	}
 }

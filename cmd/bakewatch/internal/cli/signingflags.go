@@ -53,7 +53,10 @@ func (p *Program) resolveIdentityProof(as string) (authority.IdentityProof, erro
 		return authority.IdentityProof{Method: authority.AuthSignature, Subject: p.signingKey.PublicKey()}, nil
 	}
 	person, err := resolvePersonName(as)
-	return authority.NewClaimedLocalNameProof(person), err
+	if err != nil {
+		return authority.IdentityProof{}, withErrorHint(err, "name yourself: %s", p.formatCommandWithName())
+	}
+	return authority.NewClaimedLocalNameProof(person), nil
 }
 
 // withRefusalHint replaces the hint if the daemon has refused the person, and says how to act as another.
@@ -63,11 +66,11 @@ func (p *Program) withRefusalHint(err error, hint string, args ...any) error {
 	isOutsider := mentions(err, authority.ErrVoterNotAsked) || mentions(err, authority.ErrNotInArmGroup)
 	switch {
 	case isUnproven && claimsName && phrase.IsAboutUnknownPerson(err.Error()):
-		return withErrorHint(err, "name yourself with --as NAME, or sign with --key FILE; both must be in [person.NAME] of the config file")
+		return withErrorHint(err, "name yourself with --as NAME, or sign with --key FILE; both must be in [person.NAME] of the config file: %s", p.formatCommandWithName())
 	case isUnproven:
 		return withErrorHint(err, "sign with --key FILE; the key must be in [person.NAME] nkeys of the config file")
 	case isOutsider && claimsName:
-		return withErrorHint(err, "if you are one of them, run the same command with --as NAME")
+		return withErrorHint(err, "if you are one of them, name yourself with --as NAME: %s", p.formatCommandWithName())
 	case isOutsider:
 		return withErrorHint(err, "they can run the same command with their own login or key")
 	}

@@ -34,6 +34,9 @@ type Error struct {
 	Kind Kind
 	Hint string // empty if the command knows better what to do
 
+	LacksCredentials  bool // the daemon wants a token or a login, and none was sent
+	DaemonLacksLogins bool // the request needs a person, but the daemon has no way to log in
+
 	text       string
 	cause      error
 	mayBeTaken bool // the daemon may have acted on the request
@@ -146,6 +149,8 @@ func (c *Client) explainProblem(r request, p web.Problem) *Error {
 		return c.newLoginError(r.isAnonymous)
 	case p.Code == web.CodeOtherPartition:
 		failure.Hint = hintAboutPartitions
+	case p.Status == http.StatusForbidden && r.claimedName != "" && c.cfg.authorization() == "":
+		failure.DaemonLacksLogins = true
 	case p.Status >= http.StatusInternalServerError:
 		failure.Kind, failure.mayBeTaken = Unavailable, p.Code != web.CodeStandby
 	}
@@ -202,6 +207,7 @@ func (c *Client) newLoginError(wasAnonymous bool) *Error {
 		failure.text = c.base + " doesn't accept the token: it is wrong or has expired"
 	default:
 		failure.text = c.base + " needs a token or a login"
+		failure.LacksCredentials = true
 	}
 	return failure
 }
