@@ -38,6 +38,7 @@ var (
 	areRetellings   = flag.Bool("retellings", false, "measure only whether drawn stories end alike, however they are told; it takes the flags of -draw")
 	areHistories    = flag.Bool("histories", false, "measure only drawn stories in which what serves changes without an event; it takes the flags of -draw")
 	areLimits       = flag.Bool("limits", false, "measure only drawn plans, against the alerts that their authors would have written; it takes the flags of -draw")
+	isDayOnCall     = flag.Bool("oncall", false, "measure only what a drawn day of four teams does in their pagers and chats; it needs Alertmanager on PATH, and takes -seed, -runs and -explain")
 	hasEdition      = flag.Bool("edition", false, "with -scorecard, take the one whose plans have edition = \"2027\"")
 	areWorkers      = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
 	areControls     = flag.Bool("controls", false, "compare only the defaults, the quick pace, control = true, other tools and an oracle on the same releases; -cells chooses by the names of the rows")
@@ -97,6 +98,9 @@ func runBenchmarkAndOutputReport() error {
 	}
 	if *areWorkers {
 		return measureDrawnWorkers()
+	}
+	if *isDayOnCall {
+		return measureDayOnCall()
 	}
 	if *areLimits {
 		return measureDrawnPlans(pattern)

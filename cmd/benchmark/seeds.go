@@ -16,6 +16,7 @@ const (
 	publishedRetellingsSeed = 1_600_000
 	publishedHistoriesSeed  = 1_700_000
 	publishedPlansSeed      = 1_800_000
+	publishedOnCallSeed     = 1_900_000
 	publishedControlsSeed   = 8_100_000
 )
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -26,6 +27,8 @@ type Days struct {
 	versions      []version
 	// skipsRedeployment lets the next build follow an acceptance at once.
 	skipsRedeployment bool
+	chatFilter        paging.Filter
+	keepsJournal      bool
 }
 
 // intent says why a version is released.

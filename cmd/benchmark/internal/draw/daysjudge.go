@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
@@ -15,6 +16,9 @@ import (
 
 // answerTime is how long people take who are awake.
 const answerTime = 90 * time.Second
+
+// people are on call.
+var people = []string{"ana", "ben"}
 
 var watchedLane = rules.LaneID{Service: watched, Environment: "production"}
 
@@ -48,7 +52,7 @@ func (d Days) Judge(ctx context.Context, planLines string) (DaysResult, error) {
 	}
 	r.daemon, err = simulation.New(ctx, simulation.Config{
 		Start: harness.DeployedAt, Plans: plans, Sampler: hashingSampler{sampler, &r.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
-		OnEntry: r.recordEntry, OnMessage: r.recordMessage, FollowsUp: true,
+		OnEntry: r.recordEntry, OnMessage: r.recordMessage, FollowsUp: true, ChatFilters: map[string]paging.Filter{harness.Chat: d.chatFilter},
 		RollbackEndsAt: func(*watcher.Watch) time.Time { return harness.TimeOf(r.world.rollout.endsAt) }, LogChannels: unconfirmed,
 	})
 	if err != nil {
@@ -142,14 +146,15 @@ func (r *daysRun) answer(ctx context.Context, v *deployed) error {
 		return nil
 	}
 	v.arePeopleAwake = !v.isKeptOnce
+	voter := people[len(w.Question.Votes)%len(people)]
 	if v.isBad() && !v.isKeptOnce {
-		return r.daemon.Vote(ctx, watchedLane, "ana", authority.ChoiceRollBack)
+		return r.daemon.Vote(ctx, watchedLane, voter, authority.ChoiceRollBack)
 	}
 	if v.changeOf != "" {
 		return r.accept(ctx)
 	}
 	v.wasKept = true
-	return r.daemon.Vote(ctx, watchedLane, "ana", authority.ChoiceKeepVersion)
+	return r.daemon.Vote(ctx, watchedLane, voter, authority.ChoiceKeepVersion)
 }
 
 func (r *daysRun) recordEntry(entries []watcher.Entry) {
@@ -157,6 +162,9 @@ func (r *daysRun) recordEntry(entries []watcher.Entry) {
 	e, current := entries[len(entries)-1], r.releases[len(r.releases)-1]
 	r.lastSeq, r.plan = e.Seq, cmp.Or(e.Plan, r.plan)
 	r.fingerprint.addEntry(e)
+	if r.days.keepsJournal && e.Kind != watcher.EntryVerdicts {
+		current.journal = append(current.journal, slices.Clone(entries))
+	}
 	current.wasBlamed = current.wasBlamed || blamesDeployment(e)
 	if e.Kind == watcher.EntryWatchClosed {
 		current.outcome = e.Outcome

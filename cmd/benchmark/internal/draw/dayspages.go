@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
@@ -126,17 +125,15 @@ func breaksPromise(m actions.Message, back int, down span) bool {
 	if back == forever || back < harness.SecondOf(m.At) {
 		return false
 	}
-	if strings.Contains(m.Title, "won't roll back") || strings.Contains(m.Title, "stays live") {
+	isRuledOut := strings.Contains(m.Title, "won't roll back") || strings.Contains(m.Title, "stays live")
+	if isRuledOut && !strings.Contains(m.Title, "unless more goes wrong") {
 		return true
 	}
 	match := promise.FindStringSubmatch(m.PlainText())
 	if match == nil {
 		return false
 	}
-	at := m.At.Truncate(time.Minute)
-	for at.UTC().Format("15:04") != match[1] {
-		at = at.Add(time.Minute)
-	}
+	at := findNextTime(m.At, match[1])
 	wasDown := down.from < down.until && down.from < back && down.until > harness.SecondOf(m.At)
 	return back >= harness.SecondOf(at)+minute && !wasDown
 }

@@ -29,6 +29,8 @@ type deployed struct {
 
 	pages                    []actions.Message // without all-clears
 	wasGrave, wasPagedInTime bool
+	// journal has the entries of its life, each after the earlier ones of its watch.
+	journal [][]watcher.Entry
 
 	wasBlamed, hadFalseAllClear bool
 	// These are as of the end of its watch, and of its life.

@@ -16,6 +16,9 @@ const Never = 1000 * 60 * 60
 // Pager is the channel that wakes people.
 const Pager = "pager"
 
+// Chat is the channel that wakes no one.
+const Chat = "chat"
+
 // SecondOf is the inverse of TimeOf.
 func SecondOf(t time.Time) int { return int(t.Sub(DeployedAt) / time.Second) }
 

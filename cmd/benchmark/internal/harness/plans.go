@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -27,12 +28,18 @@ notify              = { page = ["pager"], chat = ["chat"] }
 
 const planFile = `service = %q
 owner     = "team"
-mode      = "enforce"
-authority = [{ decide = "auto" }, { decide = "ask" }]
 `
 
-const rollbackLine = `rollback = [{ use = "deployer", reversible = true, strategies = ["feature-toggle"] }, { use = "deployer", reversible = true }]
-`
+// usualKeys are for a plan that doesn't write them.
+var usualKeys = []struct{ key, value string }{
+	{"preset", `"prometheus-http"`},
+	{"rollback", `[{ use = "deployer", reversible = true, strategies = ["feature-toggle"] }, { use = "deployer", reversible = true }]`},
+	{"authority", `[{ decide = "auto" }, { decide = "ask" }]`},
+	{"mode", `"enforce"`},
+}
+
+// calendarLine belongs in the config file.
+var calendarLine = regexp.MustCompile(`(?m)^calendar\..*\n`)
 
 // loaded saves time: thousands of deployments have a handful of plans.
 var loaded = struct {
@@ -59,12 +66,14 @@ func loadFromFiles(linesByService map[string]string, inCluster []string) ([]rule
 		return nil, err
 	}
 	defer os.RemoveAll(folder) //nolint:errcheck // it is temporary
+	daemonText := daemonFile
 	for name, lines := range linesByService {
-		if !strings.Contains(lines, "preset = ") {
-			lines = "preset = 'prometheus-http'\n" + lines
-		}
-		if !strings.Contains(lines, "rollback = ") {
-			lines = rollbackLine + lines
+		daemonText += strings.Join(calendarLine.FindAllString(lines, -1), "")
+		lines = calendarLine.ReplaceAllString(lines, "")
+		for _, usual := range usualKeys {
+			if !strings.Contains(lines, usual.key+" = ") {
+				lines = usual.key + " = " + usual.value + "\n" + lines
+			}
 		}
 		text := append(fmt.Appendf(nil, planFile, name), lines...)
 		if err := os.WriteFile(filepath.Join(folder, name+".toml"), text, 0o600); err != nil {
@@ -75,7 +84,7 @@ func loadFromFiles(linesByService map[string]string, inCluster []string) ([]rule
 		RuleKinds: kinds.AllRuleKinds(), BuildRules: kinds.BuildRules,
 		ExecutorKinds: []rules.ComponentKind{exec.NewExecutorKind()}, ChannelKinds: []rules.ComponentKind{webhook.NewChannelKind()},
 	}
-	daemon, problems := configs.ParseDaemonConfig(filepath.Join(folder, "bakewatch.toml"), []byte(daemonFile), catalog)
+	daemon, problems := configs.ParseDaemonConfig(filepath.Join(folder, "bakewatch.toml"), []byte(daemonText), catalog)
 	if daemon == nil {
 		return nil, problems
 	}

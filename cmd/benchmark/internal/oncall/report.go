@@ -1,0 +1,77 @@
+package oncall
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
+)
+
+// The most that people should get under the edition.
+const chatOfHealthy, chatOfRollback, wordsBeforeLink = 1, 3, 60
+
+func (r Report) listFindings() []finding {
+	inPagerDuty, inAlertmanager := r.findLostPages()
+	return slices.Concat([]finding{
+		inPagerDuty, inAlertmanager, r.findMutedAlerts(), r.findUnseenRollbacks(), r.findNeedlessPages(), r.findStrayEvents(),
+		r.findLeftovers(), r.findLatePages(), r.findUntruePages(), r.findLongQuestions(),
+	}, r.findNoise())
+}
+
+func (r Report) findLongQuestions() finding {
+	f := finding{name: fmt.Sprintf("questions with over %d words before their link", wordsBeforeLink)}
+	for _, d := range r.deliveries {
+		if m := d.As(actions.AudienceChat); m.Question != nil {
+			words := len(strings.Fields(m.Title + " " + strings.Join(m.Lines, " ")))
+			f.add(words > wordsBeforeLink, words, "words:", d)
+		}
+	}
+	return f
+}
+
+func (r Report) findNoise() []finding {
+	alerts := finding{name: "automatic rollbacks that help, with over 1 alert"}
+	healthy := finding{name: fmt.Sprintf("healthy releases with over %d chat message", chatOfHealthy)}
+	helped := finding{name: fmt.Sprintf("automatic rollbacks that help, with over %d chat messages", chatOfRollback)}
+	alertsOf := map[*draw.ShiftRelease]int{}
+	for _, d := range r.deliveries {
+		alertsOf[d.release] += len(d.alerts)
+	}
+	r.forEachRelease(func(shift int, release *draw.ShiftRelease) {
+		chat := r.day.Shifts[shift].CountChatMessages(*release)
+		if release.IsUntroubled {
+			healthy.add(chat > chatOfHealthy, "shift", shift, "version", release.Version, "has", chat)
+		}
+		if release.WasHelped {
+			alerts.add(alertsOf[release] > 1, "shift", shift, "version", release.Version, "has", alertsOf[release])
+			helped.add(chat > chatOfRollback, "shift", shift, "version", release.Version, "has", chat)
+		}
+	})
+	return []finding{alerts, healthy, helped}
+}
+
+// ListFaults has a line for each case that the table counts.
+func (r Report) ListFaults() (lines []string) {
+	for _, f := range r.listFindings() {
+		for _, fault := range f.faults {
+			lines = append(lines, f.name+": "+fault)
+		}
+	}
+	return lines
+}
+
+// FormatReport returns a page of Markdown about the same day without and with the edition.
+func FormatReport(firstSeed uint64, without, with Report) string {
+	releases := 0
+	with.forEachRelease(func(int, *draw.ShiftRelease) { releases++ })
+	var page strings.Builder
+	fmt.Fprintf(&page, "# A day on call\n\n%d releases of %d services in %d teams, from seed %d.\n\n", releases, len(with.day.Shifts), len(teams), firstSeed)
+	page.WriteString("| | without the edition | with it |\n|---|---|---|\n")
+	before := without.listFindings()
+	for i, f := range with.listFindings() {
+		fmt.Fprintf(&page, "| %s | %d of %d | %d of %d |\n", f.name, len(before[i].faults), before[i].all, len(f.faults), f.all)
+	}
+	return page.String() + "\n"
+}
