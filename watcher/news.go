@@ -229,7 +229,8 @@ func toldAbout(w *Watch, e Entry) attention.Told {
 	if told.PageSeq != 0 || !slices.Equal(r.BreachedRuleNames, []string{left.Rule}) {
 		return told
 	}
-	if left.IsOfOldLimit && !isOfOldLimit(r.DecidingEvaluation(), w.Plan) {
+	replacesPageAtEnd := e.Kind == EntryRulingChanged && attention.PagesOnlyForHarm(r, w.Plan) // each version gets that
+	if (left.IsOfOldLimit || replacesPageAtEnd) && !isOfOldLimit(r.DecidingEvaluation(), w.Plan) {
 		return told
 	}
 	level, isKnown := badnessOfRule(left.Rule, slices.Concat(e.Evaluations, r.Evaluations))

@@ -130,7 +130,7 @@ func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet
 		own["watches_alerts"] = "true"
 	}
 	if m.Alert.HasTwin { // with the same labels, it would notify no one
-		own["bakewatch_alert"] = m.Alert.Key
+		own["bakewatch_alert"] = cmp.Or(m.Alert.Key, "1")
 	}
 	if m.Watch == "" {
 		own["topic"] = cmp.Or(m.ProblemTopic, m.Topic)

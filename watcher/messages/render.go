@@ -50,7 +50,7 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 		return actions.Message{}, nil
 	}
 	m := newMessageWithCommonFields(w, last)
-	context := messageContext{before.OpenWatch, w, before.Ledger, last}
+	context := messageContext{before.OpenWatch, withoutEndedCalendars(w, last.At), before.Ledger, last}
 	audiences := render(&m, context)
 	addOwnSigns(&m, context)
 	offerAcceptance(&m, context)

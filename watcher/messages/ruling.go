@@ -3,12 +3,14 @@ package messages
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
@@ -107,4 +109,19 @@ var effectTextByMaxPower = map[rules.Power]string{
 var actionTextByPower = map[rules.Power]string{
 	rules.PowerNone: "do nothing", rules.PowerNotify: "notify you", rules.PowerAsk: "ask whether to roll back",
 	rules.PowerVeto: "roll back unless someone objects", rules.PowerAuto: "roll back",
+}
+
+// withoutEndedCalendars is for a ruling that has outlasted one of its reasons. The watch may be nil.
+func withoutEndedCalendars(w *watcher.Watch, now time.Time) *watcher.Watch {
+	if w == nil || w.Ruling == nil {
+		return w
+	}
+	hasEnded := func(limit authority.PowerLimit) bool { return attention.HasCalendarEnded(limit, w.Plan, now) }
+	if !slices.ContainsFunc(w.Ruling.PowerLimits, hasEnded) {
+		return w
+	}
+	shown := *w
+	shown.Ruling = new(*w.Ruling)
+	shown.Ruling.PowerLimits = slices.DeleteFunc(slices.Clone(w.Ruling.PowerLimits), hasEnded)
+	return &shown
 }

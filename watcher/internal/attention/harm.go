@@ -31,6 +31,13 @@ func mustPageForHarm(r *authority.Ruling, plan *rules.Plan) bool {
 	return false
 }
 
+// PagesOnlyForHarm reports whether the ruling would stay in the chat without the key.
+func PagesOnlyForHarm(r *authority.Ruling, plan *rules.Plan) bool {
+	without := *plan
+	without.Paging.OnHarm = false
+	return plan.Paging.OnHarm && RulingNeedsPerson(r, plan) && !RulingNeedsPerson(r, &without)
+}
+
 func listBreaches(r *authority.Ruling) []rules.Evaluation {
 	return slices.DeleteFunc(slices.Clone(r.Evaluations), func(e rules.Evaluation) bool { return !slices.Contains(r.BreachedRuleNames, e.RuleName) })
 }

@@ -1,6 +1,7 @@
 package attention
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -50,4 +51,10 @@ func DescribeForecast(f authority.AutoRollbackForecast, now time.Time) string {
 	}
 	f.ExpectedAt = time.Time{}
 	return f.Describe(authority.FormatTimeInUTC)
+}
+
+// HasCalendarEnded is false for a limit that is no calendar's.
+func HasCalendarEnded(limit authority.PowerLimit, plan *rules.Plan, now time.Time) bool {
+	isOn := func(c rules.Calendar) bool { return c.MaxPowerWhileActive == limit.MaxPower && c.IsActiveAt(now) }
+	return limit.Name == "calendar" && !slices.ContainsFunc(slices.Collect(maps.Values(plan.Calendars)), isOn)
 }

@@ -84,15 +84,12 @@ func findNextTime(now time.Time, timeOfDay string) time.Time {
 	return at
 }
 
-// givesWrongReason looks for a calendar that isn't on, and for a control that is missed although the page compares with one.
+// givesWrongReason looks for a calendar that isn't on, and for a lack of another version while one is found healthy.
 func (p pageInShift) givesWrongReason() bool {
-	ruling := p.Entry().Ruling
-	if ruling == nil {
-		return false
-	}
-	all := p.Message.PlainText()
+	all, ruling := p.Message.PlainText(), p.Entry().Ruling
 	blamesCalendar := strings.Contains(all, "calendar") && !p.isFrozen()
-	missesControl := strings.Contains(all, "No other version") && strings.Contains(all, "at the same time")
+	hasControl := ruling != nil && ruling.BreachAttribution().HasHealthyControl
+	missesControl := hasControl && strings.Contains(all, "No other version has enough traffic")
 	return blamesCalendar || missesControl
 }
 
