@@ -51,11 +51,13 @@ SIMULATED  = ./rules/% ./cmd/benchmark/% ./watcher/% ./cmd/bakewatch/internal/ad
 # Tests that replay would spend a quarter of their time collecting garbage.
 GO_LONG    = env GOGC=300 $(GO) test -vet=off -tags long -timeout 120m
 TEST_LONG  = $(GO_LONG) -run '^($(LONG_TESTS))$$'
-# One each on Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser. They judge shares of errors, which a slow machine doesn't change.
+# One each on Prometheus, VictoriaMetrics, Kubernetes, HAProxy and Alertmanager, and in a browser. They judge shares of errors, which a slow machine doesn't change.
 STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
              TestReleaseThatBeginsNowIsJudgedOnEachServer/VictoriaMetrics \
              TestStories/kubernetes_rollout \
              TestHAProxyControl \
+             TestAlertsOutlastARestartOfEitherSide \
+             TestEachPageOfADayIsTrueAndNotifiesItsOwnTeam \
              TestBrowserAnswersByMouseBelowAProxysPath
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.
 SLOWEST    = ./cmd/bakewatch/internal/e2e ./integrations/nats
@@ -116,7 +118,7 @@ test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell 
 
 test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser
 	tools/kubernetes/install '$(KUBERNETES)'
-	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch/internal/e2e ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts
+	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch/internal/e2e ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts ./cmd/internal/pagers ./cmd/benchmark/internal/oncall
 
 # Without DIST_ENV, it links what the tests have compiled. Without cgo, it would compile everything again.
 # Likewise, the image gets the tests' Helm, if there is one.

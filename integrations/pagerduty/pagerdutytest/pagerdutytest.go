@@ -96,6 +96,9 @@ func (e SentEvent) VisibleText() string {
 		return ""
 	}
 	text := e.Payload.Summary + "\n" + fmt.Sprint(e.Payload.Details["reasons"])
+	if notes, has := e.Payload.Details["notes"].(string); has {
+		text += "\n" + notes
+	}
 	answers, _ := e.Payload.Details["answers"].(map[string]any)
 	for choice, command := range answers {
 		text += fmt.Sprintf("\n%s: %s", choice, command)

@@ -28,7 +28,7 @@ func TestPersonVotesInTheTerminal(t *testing.T) {
 	}
 	expectBreachedRule(t, last, "security-scan")
 	decided := expectInOrder(t, story,
-		"Question: shop 1.2.0 (demo): 2 new findings. Roll back to 1.1.0?", "Without an answer within 1m, 1.2.0 stays live.", "ana can't vote to keep their own release.",
+		"Question: shop 1.2.0 (demo): 2 new findings. Roll back to 1.1.0?", "Without an answer, 1.2.0 stays live.", "Either answer needs 1 of",
 		"You vote: looking.", "You vote: roll-back.", "Bakewatch decides to roll back")
 	// Replies to what is typed and journal entries are printed concurrently, each in order.
 	expectInOrder(t, story, "Type r (roll-back), k (keep) or l (looking) and press Enter.", "Unknown answer.",

@@ -153,6 +153,7 @@ func (s *storyPrinter) printQuestion(m actions.Message) {
 	if link := m.Links[actions.AnswerLinkLabel]; link != "" {
 		s.printDetails("Answer in the browser: " + link + "?as=" + demoVoterName)
 	}
+	s.printDetails(m.Question.Notes...)
 }
 
 func (s *storyPrinter) printDashboardAddress(address string) {

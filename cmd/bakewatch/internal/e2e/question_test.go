@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cli"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/shop"
+	"github.com/bakewatch/bakewatch/cmd/internal/pagertest"
 	"github.com/bakewatch/bakewatch/integrations/slack/slacktest"
 	"github.com/bakewatch/bakewatch/integrations/webhook"
 	"github.com/bakewatch/bakewatch/internal/testkit"
@@ -45,40 +45,6 @@ func (p *fakePager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		default:
 		}
 	}
-}
-
-// fakePagerDuty records the actions on each incident.
-type fakePagerDuty struct {
-	mu                sync.Mutex
-	actionsByIncident map[string][]string
-}
-
-func (i *fakePagerDuty) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var event struct {
-		Action string `json:"event_action"`
-		Key    string `json:"dedup_key"`
-	}
-	if err := json.NewDecoder(r.Body).Decode(&event); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.actionsByIncident[event.Key] = append(i.actionsByIncident[event.Key], event.Action)
-	w.WriteHeader(http.StatusAccepted)
-	_ = json.NewEncoder(w).Encode(map[string]string{"status": "success", "dedup_key": event.Key})
-}
-
-// describeTriggeredIncident returns an incident and its actions, such as "KEY: trigger resolve".
-func (i *fakePagerDuty) describeTriggeredIncident() string {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	for key, done := range i.actionsByIncident {
-		if slices.Contains(done, "trigger") {
-			return key + ": " + strings.Join(done, " ")
-		}
-	}
-	return ""
 }
 
 func (p *fakePager) formatReceivedTopics() string {
@@ -162,10 +128,10 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), 2*testkit.Patience)
 	defer stop()
 	pager := &fakePager{receivedQuestionsCh: make(chan actions.Message, 1)}
-	pagerDuty := &fakePagerDuty{actionsByIncident: map[string][]string{}}
+	pagerDuty := &pagertest.PagerDuty{}
 	receivers := http.NewServeMux()
 	receivers.Handle("/", pager)
-	receivers.Handle("/v2/enqueue", pagerDuty)
+	receivers.Handle("/v2/", pagerDuty)
 	web := httptest.NewServer(receivers)
 	defer web.Close()
 	chat := slacktest.StartFakeWorkspace(t)
@@ -241,10 +207,10 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 		return strings.Contains(chat.BlocksJSONLinePerMessage(), "Question closed") && !strings.Contains(chat.BlocksJSONLinePerMessage(), `"button"`)
 	})
 	expectTrueEventually(ctx, t, "Slack gets plots of question and decision", func() bool { return len(chat.SharedFiles()) >= 2 })
-	t.Cleanup(func() { t.Logf("PagerDuty got %s\n%s", pagerDuty.describeTriggeredIncident(), &log) })
-	expectTrueEventually(ctx, t, "the PagerDuty incident is opened and resolved", func() bool {
-		key, done, _ := strings.Cut(pagerDuty.describeTriggeredIncident(), ": ")
-		return strings.HasPrefix(key, "bakewatch/bakewatch/") && strings.HasPrefix(done, "trigger") && strings.HasSuffix(done, "resolve resolve resolve")
+	t.Cleanup(func() { t.Logf("PagerDuty got %+v\n%s", pagerDuty.State(), &log) })
+	expectTrueEventually(ctx, t, "the PagerDuty incident is resolved, and the rollback is a change", func() bool {
+		got := pagerDuty.State()
+		return len(got.Incidents) == 1 && got.Incidents[0].IsResolved && len(got.Changes) == 1
 	})
 	end()
 	if code := <-ended; code != 0 {

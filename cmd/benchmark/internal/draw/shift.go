@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -142,12 +143,13 @@ func (r ShiftResult) readRelease(v *deployed) ShiftRelease {
 		LeavesHarm:   v.isBad() && !v.wasRolledBack,
 	}
 	isFelt := v.isBad() && v.fault.name != leakFault.name && r.shift.authority != inShadow
+	followsHarm := len(r.Releases) > 0 && r.Releases[len(r.Releases)-1].LeavesHarm
 	for _, history := range v.journal {
 		e := history[len(history)-1]
 		if m, to := messages.BuildMessageAboutLastEntry(history); len(to) > 0 {
 			release.Told = append(release.Told, Told{history, m, to})
 		}
-		if isFelt && e.Ruling != nil && e.Ruling.DecidingRuleName != "" {
+		if isFelt && isOwnBreach(e, followsHarm) {
 			release.HarmProvenAt = cmp.Or(release.HarmProvenAt, e.At)
 		}
 		if e.Kind == watcher.EntryRollbackVerification {
@@ -157,6 +159,14 @@ func (r ShiftResult) readRelease(v *deployed) ShiftRelease {
 		}
 	}
 	return release
+}
+
+// isOwnBreach leaves out one that the release before has left, while its instances still serve.
+func isOwnBreach(e watcher.Entry, followsHarm bool) bool {
+	if e.Ruling == nil || e.Ruling.DecidingRuleName == "" {
+		return false
+	}
+	return !followsHarm || !guard.PointsElsewhere(e.Ruling.DecidingEvaluation())
 }
 
 // CountChatMessages leaves out those that the chat's filter does.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
-	"github.com/bakewatch/bakewatch/internal/testkit/pagertest"
+	"github.com/bakewatch/bakewatch/cmd/internal/pagertest"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/internal/pagers"
+	"github.com/bakewatch/bakewatch/cmd/internal/pagertest"
 	"github.com/bakewatch/bakewatch/integrations/alertmanager"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
-	"github.com/bakewatch/bakewatch/internal/testkit/pagertest"
 )
 
 // sender tells a channel of a notice, as a daemon does.

@@ -12,12 +12,15 @@ import (
 // The most that people should get under the edition.
 const chatOfHealthy, chatOfRollback, wordsBeforeLink = 1, 3, 60
 
-func (r Report) listFindings() []finding {
+func (r Report) listFindings() []finding { return slices.Concat(r.listPromises(), r.findNoise()) }
+
+// listPromises has what must never happen under the edition.
+func (r Report) listPromises() []finding {
 	inPagerDuty, inAlertmanager := r.findLostPages()
-	return slices.Concat([]finding{
+	return []finding{
 		inPagerDuty, inAlertmanager, r.findMutedAlerts(), r.findUnseenRollbacks(), r.findNeedlessPages(), r.findStrayEvents(),
 		r.findLeftovers(), r.findLatePages(), r.findUntruePages(), r.findLongQuestions(),
-	}, r.findNoise())
+	}
 }
 
 func (r Report) findLongQuestions() finding {

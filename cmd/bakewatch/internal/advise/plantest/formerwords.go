@@ -3,6 +3,8 @@ package plantest
 import (
 	"regexp"
 	"strings"
+
+	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // formerWords turns the body of a message into that of released versions, whose plan tests may quote it.
@@ -53,5 +55,5 @@ func (m sentMessage) hadText(text string) bool {
 	if m.Question != nil {
 		whole += "\n" + m.Title + "\n" + strings.Join(m.Question.Details, "\n")
 	}
-	return strings.Contains(whole, text) || strings.Contains(inFormerWords(whole), text)
+	return phrase.Quotes(whole, text) || phrase.Quotes(inFormerWords(whole), text)
 }

@@ -62,10 +62,15 @@ func (j *Job) AddErrors(d Delivery, m actions.Message) actions.Message {
 		added = addedLines{r.finding.Sentences(), false}
 	}
 	channel.linesByEntry[d.EntrySeq] = added
+	if m.Question.HasSummary() { // they would put off its link
+		q := *m.Question
+		q.Notes, m.Question = slices.Concat(added.lines, q.Notes), &q
+		return m
+	}
 	return insertLines(m, added.lines)
 }
 
-// RestoreErrors is for a delivered message that was built again from the journal.
+// RestoreErrors is for a delivered message that was built again from the journal. A closed question shows no notes.
 func (j *Job) RestoreErrors(d Delivery, m actions.Message) actions.Message {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -79,11 +84,6 @@ func (j *Job) RestoreErrors(d Delivery, m actions.Message) actions.Message {
 const linesBeforeErrors = 1
 
 func insertLines(m actions.Message, lines []string) actions.Message {
-	if m.Question.HasSummary() { // they would put off its link
-		q := *m.Question
-		q.Notes, m.Question = slices.Concat(lines, q.Notes), &q
-		return m
-	}
 	m.Lines = slices.Insert(slices.Clone(m.Lines), min(linesBeforeErrors, len(m.Lines)), lines...)
 	return m
 }

@@ -34,6 +34,8 @@ type PagerDutyState struct {
 	Changes []string
 	// Dropped are the events that had no open incident, and Refused those that break the contract.
 	Dropped, Refused []string
+	// Calls include those that failed.
+	Calls int
 }
 
 // Incident has the summary and severity that it opened with.
@@ -47,7 +49,7 @@ func (p *PagerDuty) State() PagerDutyState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.state
-	return PagerDutyState{slices.Clone(s.Incidents), slices.Clone(s.Changes), slices.Clone(s.Dropped), slices.Clone(s.Refused)}
+	return PagerDutyState{slices.Clone(s.Incidents), slices.Clone(s.Changes), slices.Clone(s.Dropped), slices.Clone(s.Refused), s.Calls}
 }
 
 // FailWith makes it answer every event with this status, until it is 0.
@@ -60,6 +62,7 @@ func (p *PagerDuty) FailWith(status int) {
 func (p *PagerDuty) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.state.Calls++
 	body, err := io.ReadAll(r.Body)
 	var dedupKey string
 	switch {
