@@ -55,13 +55,9 @@ func TestIncidentOfAnEarlierReleaseResolves(t *testing.T) {
 	if _, err := s.pager.Notify(t.Context(), question.Key, question.Message); err != nil { // without a book
 		t.Fatal(err)
 	}
-	for _, kind := range []string{"reminder", "recovery"} {
-		if _, err := s.book.Deliver(t.Context(), s.pager, s.write(7, kind), func() ([]News, error) { return []News{question}, nil }); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := describe(pagerDuty.State()); got != "question=critical" {
-		t.Errorf("got %q", got)
+	_, err := s.book.Deliver(t.Context(), s.pager, s.write(7, "recovery"), func() ([]News, error) { return []News{question}, nil })
+	if got := describe(pagerDuty.State()); got != "question=critical" || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 

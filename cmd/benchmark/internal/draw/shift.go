@@ -38,7 +38,9 @@ var (
 	underFreeze = shiftAuthority{"freeze", writeFreeze("notify"), true}
 
 	shiftAuthorities = []shiftAuthority{
-		automatic, automatic, automatic, inShadow, underFreeze,
+		automatic,
+		{"auto-in-a-hurry", "rollback = [{ use = 'deployer', reversible = true, verify = '3m' }]\n", true},
+		automatic, inShadow, underFreeze,
 		{"asking-freeze", writeFreeze("ask"), true},
 		{"notify", "mode = 'notify'\n", false},
 		{"ask", "authority = [{ decide = 'ask' }]\n", false},
@@ -68,7 +70,7 @@ func NewShift(seed uint64) Shift {
 		switch {
 		case !v.isBad() || v.fault.symptom == down || days.service.instances < 3:
 		case d.chance(0.4):
-			v.rollbackTakes = d.seconds(2*minute, 15*minute)
+			v.rollbackTakes = (days.service.instances - 1) * d.seconds(minute, 4*minute)
 			v.life = max(v.life, lastLife+v.rollbackTakes)
 		case i == len(days.versions)-1:
 			v.rollbackMisses = d.chance(0.5)
@@ -153,7 +155,7 @@ func (r ShiftResult) readRelease(v *deployed) ShiftRelease {
 			release.HarmProvenAt = cmp.Or(release.HarmProvenAt, e.At)
 		}
 		if e.Kind == watcher.EntryRollbackVerification {
-			isAutomatic := r.shift.authority == automatic && r.result.findAutomaticRollback(v) != forever
+			isAutomatic := strings.HasPrefix(r.shift.authority.name, automatic.name) && r.result.findAutomaticRollback(v) != forever
 			release.WasHelped = isAutomatic && e.ServiceRecovered
 			release.LeavesHarm = !e.ServiceRecovered
 		}

@@ -13,11 +13,11 @@ import (
 	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
 
-// Each authority comes up in ten seeds. The others have a fix that fails, a calendar that ends during a question, and a
-// rollback that doesn't end a major outage.
+// Each authority comes up in ten seeds. The others have a fix that fails, a calendar that ends during a question, a
+// rollback that doesn't end a major outage, and a slow one.
 func drawDay(t *testing.T) Day {
 	t.Helper()
-	seeds := []uint64{36, 65, 92}
+	seeds := []uint64{36, 65, 92, 261}
 	for seed := range uint64(testsize.Choose(10, 40)) {
 		seeds = append(seeds, 100+seed)
 	}
