@@ -16,7 +16,7 @@ import (
 const minForecastShift = time.Minute
 
 // decideRulingOnRound takes into account that a new question keeps the watch open, so that a calendar may end in time.
-func (l Lane) decideRulingOnRound(in LaneInput) authority.Ruling {
+func decideRulingOnRound(l Lane, in LaneInput) authority.Ruling {
 	w, c := l.OpenWatch, l.rulingInput(in, in.EvaluationRound.Evaluations)
 	ruling := authority.DecideRulingOnBreaches(c)
 	deadline := in.Now.Add(time.Duration(ruling.MatchedAuthority.VoteTimeout))
@@ -29,7 +29,7 @@ func (l Lane) decideRulingOnRound(in LaneInput) authority.Ruling {
 }
 
 // findEarliestEnd returns until when a watch with a breach is sure to stay open.
-func (w *Watch) findEarliestEnd(now time.Time) time.Time {
+func findEarliestEnd(w *Watch, now time.Time) time.Time {
 	end := cmp.Or(w.BakeEndsAt(), now.Add(time.Duration(w.Plan.BakeDuration)))
 	if w.Question == nil {
 		return end

@@ -72,7 +72,7 @@ func hasPagedAbout(w *Watch, r *authority.Ruling) bool {
 }
 
 // hasComeToNeedPerson is for a breach whose cause or harm has become clear, while Bakewatch still only notifies.
-func (w *Watch) hasComeToNeedPerson(r authority.Ruling) bool {
+func hasComeToNeedPerson(w *Watch, r authority.Ruling) bool {
 	return w.Plan.Paging.OnHarm && attention.RulingNeedsPerson(&r, w.Plan) && !attention.RulingNeedsPerson(w.Ruling, w.Plan)
 }
 

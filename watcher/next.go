@@ -180,7 +180,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	if !l.inputHasUsableEvaluations(in) {
 		return Entry{}, false
 	}
-	ruling := l.decideRulingOnRound(in)
+	ruling := decideRulingOnRound(l, in)
 	// The first seconds of trouble that is back are too little to promise a time, and after a broken promise no one believes one.
 	if w.told.IsHeldForTrouble || w.hasBrokenPromise {
 		ruling.ExpectedAutoRollback.ExpectedAt = time.Time{}
@@ -207,7 +207,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 func (l Lane) mustRuleAgain(in LaneInput, ruling authority.Ruling) bool {
 	hasReleaseChanged := l.OpenWatch.Question != nil && !ruling.IsCoveredBy(*l.OpenWatch.Ruling)
 	isTroubleBack := l.OpenWatch.told.IsHeldForTrouble && l.OpenWatch.Question == nil && goesOn(ruling.Evaluations) && !isOver(&ruling, ruling.Evaluations)
-	return in.IsPageDue || l.OpenWatch.hasComeToNeedPerson(ruling) || l.OpenWatch.mustTellOfControl(ruling) || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
+	return in.IsPageDue || hasComeToNeedPerson(l.OpenWatch, ruling) || l.OpenWatch.mustTellOfControl(ruling) || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {
@@ -219,7 +219,7 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 		OnCallPeopleByGroup: groups, OnCallFallbackReasons: fallbackReasons,
 		WasRolledBackBefore: w.WasRolledBackBefore && !l.Ledger.MayGoBackOnceMore(w.Deployment), WasQuarantineLifted: l.Ledger.isReturnAfterFalseAlarm(w.Deployment),
 		IsRollbackDeployment: w.IsRollbackDeployment, RollbacksDisarmedReason: in.ActiveSafetyGuards.DisarmedReason, ClockSkewReason: in.ActiveSafetyGuards.ClockSkewReason, BudgetSpentReason: w.budgetSpentReasonNowOrWhenAsked(in.ActiveSafetyGuards.BudgetSpentReason),
-		NotificationUndeliveredReason: w.vetoCountdownBlockedReason(in.Now), WatchEndsAt: w.findEarliestEnd(in.Now),
+		NotificationUndeliveredReason: w.vetoCountdownBlockedReason(in.Now), WatchEndsAt: findEarliestEnd(w, in.Now),
 	}
 	if w.hasOpenOrPausedQuestion() {
 		c.RollbackRequest = w.Ruling.PersonRollbackRequest

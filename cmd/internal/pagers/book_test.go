@@ -92,8 +92,11 @@ func TestNoPageIsLostAndNoneNotifiesTwice(t *testing.T) {
 		news string
 		open int
 	}{
-		{"question reminder looking outage", 2}, {"question reminder decision recovery", 0}, {"outage rescue recovery", 0},
-		{"rollback recovery", 0}, {"question decision failure", 1},
+		{"question reminder looking outage", 2},
+		{"question reminder decision recovery", 0},
+		{"outage rescue recovery", 0},
+		{"rollback recovery", 0},
+		{"question decision failure", 1},
 	}
 	for seed := range uint64(150) {
 		r := rand.New(rand.NewPCG(seed, 0))

@@ -20,7 +20,8 @@ func mustPageForHarm(r *authority.Ruling, plan *rules.Plan) bool {
 	}
 	for _, e := range listBreaches(r) {
 		spec, _ := plan.FindRule(e.RuleName)
-		if hasOtherCause(e) || isUnfelt(e, spec) {
+		canWait := hasOtherCause(e) && !isUntoldOutage(e, spec)
+		if canWait || isUnfelt(e, spec) {
 			continue
 		}
 		replacesQuestion := e.RuleName == r.DecidingRuleName && r.IsNotifyOnlyDueToSafetyGuards()
@@ -44,6 +45,14 @@ func listBreaches(r *authority.Ruling) []rules.Evaluation {
 
 func hasOtherCause(e rules.Evaluation) bool {
 	return guard.PointsElsewhere(e) || e.Attribution.SharedOutage != nil
+}
+
+// majorShare of failing requests is a major outage.
+const majorShare = 0.25
+
+// isUntoldOutage is for one that gets no note of its own, because it is older than the deployment.
+func isUntoldOutage(e rules.Evaluation, spec rules.RuleSpec) bool {
+	return spec.Kind == "error-rate" && e.GraveHarm == nil && e.TotalEvents > 0 && e.BadEvents >= majorShare*e.TotalEvents
 }
 
 func isUnfelt(e rules.Evaluation, spec rules.RuleSpec) bool {

@@ -19,7 +19,11 @@ func TestWhenHarmThatStaysLivePages(t *testing.T) {
 			r.PowerLimits = []authority.PowerLimit{{Name: authority.DisarmedPowerLimitName, MaxPower: rules.PowerNotify}}
 		}, false, true},
 		"a dependency's": {func(r *authority.Ruling, _ *rules.Plan) { r.Evaluations[0].Attribution.Cause = rules.CauseDependency }, false, true},
-		"a risk":         {func(_ *authority.Ruling, p *rules.Plan) { p.Rules[0].Kind = "security-scan" }, false, true},
+		"an older major outage": {func(r *authority.Ruling, p *rules.Plan) {
+			e := &r.Evaluations[0]
+			p.Rules[0].Kind, e.Attribution.Cause, e.BadEvents, e.TotalEvents = "error-rate", rules.CauseAffectsAllVersions, 98, 100
+		}, true, true},
+		"a risk": {func(_ *authority.Ruling, p *rules.Plan) { p.Rules[0].Kind = "security-scan" }, false, true},
 		"not felt": {func(r *authority.Ruling, _ *rules.Plan) {
 			r.Evaluations[0].Reasoning = &rules.Reasoning{Guards: []string{"unfelt"}}
 		}, false, false},
