@@ -18,8 +18,9 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
-// A question is read in bed. Before its link, it says what is wrong and what happens without an answer. After the link come the
-// votes, and what changes the meaning of an answer. All else is on the watch's page, and in the question's details.
+// A question is read in bed. Before its link, it says what is wrong, what happens without an answer, and what speaks against
+// a rollback. After the link come the votes, and what changes the meaning of an answer. All else is on the watch's page,
+// and in the question's details.
 
 // maxWordsBeforeLink includes the title. It leaves four of 60 for what a channel adds, such as "Urgent:".
 const maxWordsBeforeLink = 56
@@ -41,10 +42,14 @@ func summarizeQuestion(m *actions.Message, e messageContext) {
 	if w.Ruling.BreachAttribution().SharedOutage != nil { // the title is about the outage
 		lead = formatQuestionTitle(m, e)
 	}
-	course := summarizeSilence(e)
-	facts := chooseFacts(e, maxWordsBeforeLink-countWords(m.Title, lead, course))
-	m.Question.Summary = withoutEmpty([]string{lead, facts, course})
-	m.Question.Notes = withoutEmpty(slices.Concat([]string{describeNeededVotes(w.Question)}, listWarnings(m, e)))
+	course, caution := summarizeSilence(e), describeCaution(*w.Ruling)
+	notes := []string{describeNeededVotes(w.Question)}
+	if countWords(m.Title, lead, course, caution) > maxWordsBeforeLink {
+		notes, caution = append(notes, caution), ""
+	}
+	facts := chooseFacts(e, maxWordsBeforeLink-countWords(m.Title, lead, course, caution))
+	m.Question.Summary = withoutEmpty([]string{lead, facts, course, caution})
+	m.Question.Notes = withoutEmpty(slices.Concat(notes, listWarnings(m, e)))
 }
 
 func countWords(texts ...string) int { return len(strings.Fields(strings.Join(texts, " "))) }
@@ -131,9 +136,6 @@ func describeNeededVotes(q *authority.Question) string {
 func listWarnings(m *actions.Message, e messageContext) (lines []string) {
 	w := e.watchAfter
 	r := *w.Ruling
-	if limit, _ := r.BindingLimit(); isAboutRollbackItself(limit, r) {
-		lines = append(lines, explainWaiting(r))
-	}
 	lines = append(lines, describeDoubtAboutTarget(r), remarkOnTarget(r), offerAlternative(w), describeSharedVote(e))
 	lines = append(lines, explainOnCallFallbacks(r)...)
 	lines = append(lines, w.Plan.Origin.DescribeChange(w.Deployment.Labels))
@@ -146,9 +148,14 @@ func listWarnings(m *actions.Message, e messageContext) (lines []string) {
 	return lines
 }
 
-// isAboutRollbackItself is true for a guard such as a calendar or a doubtful target, and false for doubts about the breach.
-func isAboutRollbackItself(limit authority.PowerLimit, r authority.Ruling) bool {
-	return limit.IsSafetyGuard && limit.Reason != r.BreachAttribution().String()
+// describeCaution names what speaks against the rollback itself, such as a calendar or a doubtful target. It leaves out doubts
+// about the breach.
+func describeCaution(r authority.Ruling) string {
+	limit, _ := r.BindingLimit()
+	if !limit.IsSafetyGuard || limit.Reason == r.BreachAttribution().String() {
+		return ""
+	}
+	return explainWaiting(r)
 }
 
 // findTimeToAnswer is for an entry that asks or reminds.

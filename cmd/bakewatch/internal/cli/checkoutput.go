@@ -211,7 +211,7 @@ func (f configCheckResult) noteSurprises() (notes []livecheck.LocatedFinding) {
 			about := configs.Problem{File: daemon.FilePath, Message: planorigin.NoEdition, Hint: planorigin.NoEditionHint}
 			notes = append(notes, livecheck.LocatedFinding{Problem: about, Level: livecheck.LevelNote, CheckName: "edition"})
 		}
-		if daemon != nil {
+		if daemon != nil && !f.problems.HasErrors() {
 			notes = append(notes, noteAnswersFromPhone(daemon, plans)...)
 		}
 		for _, plan := range plans {
