@@ -19,8 +19,8 @@ import (
 )
 
 // A question is read in bed. Before its link, it says what is wrong, what happens without an answer, and what speaks against
-// a rollback. After the link come the votes, and what changes the meaning of an answer. All else is on the watch's page,
-// and in the question's details.
+// a rollback. After the link come the votes, what changes the meaning of an answer, and the commit. All else is on the
+// watch's page, and in the question's details.
 
 // maxWordsBeforeLink includes the title. It leaves four of 60 for what a channel adds, such as "Urgent:".
 const maxWordsBeforeLink = 56
@@ -49,7 +49,8 @@ func summarizeQuestion(m *actions.Message, e messageContext) {
 	}
 	facts := chooseFacts(e, maxWordsBeforeLink-countWords(m.Title, lead, course, caution))
 	m.Question.Summary = withoutEmpty([]string{lead, facts, course, caution})
-	m.Question.Notes = withoutEmpty(slices.Concat(notes, listWarnings(m, e)))
+	content := deployed.DescribeContent(w.Deployment, w.Change)
+	m.Question.Notes = withoutEmpty(slices.Concat(notes, listWarnings(m, e), []string{content}))
 }
 
 func countWords(texts ...string) int { return len(strings.Fields(strings.Join(texts, " "))) }
