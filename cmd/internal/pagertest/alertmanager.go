@@ -78,7 +78,9 @@ func findFreeAddress(ctx context.Context) (string, error) {
 
 // Start returns once it answers. It has forgotten all alerts.
 func (a *Alertmanager) Start(ctx context.Context) error {
+	var log strings.Builder
 	a.process = exec.CommandContext(ctx, a.program, a.args...)
+	a.process.Stderr = &log
 	if err := a.process.Start(); err != nil {
 		return err
 	}
@@ -86,8 +88,9 @@ func (a *Alertmanager) Start(ctx context.Context) error {
 	_, err := backoff.RetryWithData(func() ([]Alert, error) { return a.ListAlerts(ctx) }, backoff.WithContext(pace, ctx))
 	if err != nil {
 		a.Stop()
+		return fmt.Errorf("start %s: %w\n%s", a.program, err, &log)
 	}
-	return err
+	return nil
 }
 
 // Stop ends the process, as a crash does.
