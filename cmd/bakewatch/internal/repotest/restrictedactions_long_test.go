@@ -25,7 +25,7 @@ import (
 var allowedPlacesByRestrictedAction = map[string][]string{
 	"calls Executor.Rollback": {
 		"actions.RollbackRunner.rollBackWithRetriesAndConfirm",
-		"integrations/exec/control_test.go", "watcher/loop/controls_test.go",
+		"integrations/exec/control_test.go", "watcher/loop/controls_test.go", "watcher/loop/scripts_test.go",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",
 		"cmd/bakewatch/internal/daemon/gitneighbors_test.go", "cmd/bakewatch/internal/daemon/store_test.go",
 		"actions/timeout_test.go", "integrations/contract/executor.go", "integrations/kubernetes/helm_long_test.go", "integrations/kubernetes/sync_long_test.go",
