@@ -34,6 +34,17 @@ nats = ` + natsTable})
 	return loadTestDaemonConfigFile(t, newUnloadedTestConfig(folder, catalog))
 }
 
+func startTestNATSServer(t *testing.T) (address string) {
+	t.Helper()
+	s := must(server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoSigs: true}))(t)
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(patience) {
+		t.Fatal("NATS didn't start")
+	}
+	return s.ClientURL()
+}
+
 func expectLostStore(t *testing.T, d *Daemon) {
 	t.Helper()
 	expectTrueEventually(t, "it pages", func() bool {
@@ -63,13 +74,7 @@ func TestStandbyIsReadyWhileItsLeaderAnswers(t *testing.T) {
 	for _, more := range []string{"", ", partitioned = true"} {
 		t.Run(more, func(t *testing.T) {
 			t.Parallel()
-			s := must(server.NewServer(&server.Options{Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: t.TempDir(), NoSigs: true}))(t)
-			s.Start()
-			t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-			if !s.ReadyForConnections(patience) {
-				t.Fatal("NATS didn't start")
-			}
-			cfg := newConfigWithStore(t, "{ create_streams = true, url = '"+s.ClientURL()+"'"+more+" }")
+			cfg := newConfigWithStore(t, "{ create_streams = true, url = '"+startTestNATSServer(t)+"'"+more+" }")
 			_, stopLeader := startTestDaemon(t, cfg)
 			standby := must(OpenDaemon(t.Context(), cfg))(t)
 			expectTrueEventually(t, "the standby is ready", func() bool { return standby.health.checkReady() == nil })
