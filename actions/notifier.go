@@ -130,24 +130,11 @@ type MessageQuestion struct {
 	// AutoRollbackExpectedAt is when it does if the breach goes on; zero: that isn't known.
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`
 
-	// Summary becomes the lines of the message that people get, and its former lines become Details. Notes follow the link.
+	// A question whether to roll back has a Summary. It becomes the lines of the message that people get,
+	// and the former lines become Details. Notes follow the link.
 	Summary []string `json:"-"`
 	Details []string `json:"details,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
-}
-
-// HasSummary is true for a question whether to roll back. It is false for nil.
-func (q *MessageQuestion) HasSummary() bool { return q != nil && len(q.Summary) > 0 }
-
-// ListNotes returns what people read between the link and the commands.
-func (q *MessageQuestion) ListNotes() []string {
-	switch {
-	case q == nil:
-		return nil
-	case len(q.Notes) > 0:
-		return q.Notes
-	}
-	return []string{q.DescribeVoting()}
 }
 
 // AnswerOption is a possible answer: roll-back, keep or looking.

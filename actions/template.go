@@ -30,9 +30,6 @@ type CommonChannelOptions struct {
 // Check checks the options.
 func (o *CommonChannelOptions) Check() error { return o.Template.Check() }
 
-// ChatFilter returns what the channel gets as a chat.
-func (o *CommonChannelOptions) ChatFilter() paging.Filter { return o.Messages }
-
 // OnlyRecipient returns the only person whom the channel reaches; empty if that is unknown.
 func (o *CommonChannelOptions) OnlyRecipient() string { return o.RecipientName }
 

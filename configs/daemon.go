@@ -5,7 +5,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/login"
-	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -90,14 +89,6 @@ type ChannelOrExecutorConfig struct {
 	Kind                 rules.ComponentKind
 	Options              rules.ComponentOptions
 	CommonChannelOptions rules.ComponentOptions // only for channels
-}
-
-// ChatFilter returns what a channel gets where it is listed under chat.
-func (c ChannelOrExecutorConfig) ChatFilter() paging.Filter {
-	if common, has := c.CommonChannelOptions.(interface{ ChatFilter() paging.Filter }); has {
-		return common.ChatFilter()
-	}
-	return paging.All
 }
 
 // NATSConfig is the connection to the event bus and the journal.

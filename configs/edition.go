@@ -94,10 +94,18 @@ func withDaemonRows(root strict.Table) strict.Table {
 // withChannelRows takes the table of a channel, and the default options of its kind.
 func (e editionName) withChannelRows(t strict.Table, kind string, options rules.ComponentOptions) strict.Table {
 	place := rowPlace(kind)
-	if chat, isChat := options.(paging.Chat); isChat && !slices.ContainsFunc(chat.KeysOfThreads(), t.HasKey) {
+	if isChatWithoutThreads(t, kind, options) {
 		place = inChat
 	}
 	return t.WithDefaults(e.defaultsIn(place, t), e.String())
+}
+
+func isChatWithoutThreads(t strict.Table, kind string, options rules.ComponentOptions) bool {
+	if kind == "slack" { // a bot has threads, and a webhook has none
+		return !t.HasKey("token_file") && !t.HasKey("token_env")
+	}
+	_, isFlat := options.(paging.FlatChat)
+	return isFlat
 }
 
 // applyEdition comes after the plan's team and template. Their line outranks that of the config file.

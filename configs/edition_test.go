@@ -56,13 +56,13 @@ func (f editionFiles) load(t *testing.T, edition string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("%s %+v %s %+v %+v", stored, d.HTTP, cmp.Or(d.Channels["a"].ChatFilter(), paging.All), d.Channels["b"].Options, d.Channels["c"].Options)
+	return fmt.Sprintf("%s %+v %s %+v %+v", stored, d.HTTP, cmp.Or(filterOf(d.Channels["a"]), paging.All), d.Channels["b"].Options, d.Channels["c"].Options)
 }
 
 // The real options are above this package. Those of the command's tests have the real keys.
 type (
 	fakeChatOptions struct {
-		Token string `toml:"token_env" doc:"gives it threads"`
+		Token string `toml:"token_env" doc:"gives it no threads"`
 	}
 	fakeCommonOptions struct {
 		Messages paging.Filter `toml:"messages" doc:"what it gets"`
@@ -74,11 +74,17 @@ type (
 	}
 )
 
-func (*fakeChatOptions) Check() error                  { return nil }
-func (*fakeChatOptions) KeysOfThreads() []string       { return []string{"token_env"} }
-func (*fakeCommonOptions) Check() error                { return nil }
-func (o *fakeCommonOptions) ChatFilter() paging.Filter { return o.Messages }
-func (*fakePagerOptions) Check() error                 { return nil }
+func (*fakeChatOptions) Check() error   { return nil }
+func (*fakeChatOptions) LacksThreads()  {}
+func (*fakeCommonOptions) Check() error { return nil }
+func (*fakePagerOptions) Check() error  { return nil }
+
+func filterOf(channel configs.ChannelOrExecutorConfig) paging.Filter {
+	if common, has := channel.CommonChannelOptions.(*fakeCommonOptions); has {
+		return common.Messages
+	}
+	return paging.All
+}
 
 func newCatalogWithEditionChannels() configs.ComponentCatalog {
 	c, newPager := newCatalogWithFakeIntegrations(), func() rules.ComponentOptions { return &fakePagerOptions{} }
@@ -92,15 +98,14 @@ func newCatalogWithEditionChannels() configs.ComponentCatalog {
 func TestOnlyChatsWithoutThreadsGetQuieter(t *testing.T) {
 	t.Parallel()
 	d, problems := configs.ParseDaemonConfig("bakewatch.toml", []byte(edition2027+minimalDaemonTOML+`[channel]
-plain   = { use = "chat" }
-threads = { use = "chat", token_env = "A" }
-written = { use = "chat", token_env = "A", messages = "problems" }
+plain   = { use = "chat", token_env = "A" }
+written = { use = "chat", messages = "problems" }
 hook    = { use = "webhook", url = "https://hook.example" }`), newCatalogWithEditionChannels())
 	if d == nil {
 		t.Fatal(problems)
 	}
-	for name, want := range map[string]paging.Filter{"plain": paging.Results, "threads": "", "written": paging.Problems, "hook": "", "log": ""} {
-		if got := d.Channels[name].ChatFilter(); got != want {
+	for name, want := range map[string]paging.Filter{"plain": paging.Results, "written": paging.Problems, "hook": "", "log": ""} {
+		if got := filterOf(d.Channels[name]); got != want {
 			t.Errorf("%s gets %q, want %q", name, got, want)
 		}
 	}

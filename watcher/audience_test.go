@@ -39,7 +39,7 @@ func TestMessagesForEachAudienceMatchGoldenFile(t *testing.T) {
 			}
 		}
 		chat := messages.AdaptToAudience(m, actions.AudienceChat, entries[len(entries)-1])
-		if chat.Question.HasSummary() {
+		if chat.Question != nil && len(chat.Question.Summary) > 0 {
 			chat.Lines = chat.Question.Details
 		}
 		if chat.Title != m.Title || !slices.Equal(chat.Lines, m.Lines) || chat.Audience != actions.AudienceChat {

@@ -91,5 +91,5 @@ func (o *options) NewNotifier(name string, _ *slog.Logger) (actions.Notifier, er
 	return &channel{recipe: r, client: client, base: base, token: token, chatID: o.ChatID, trustAccepted: o.TrustAccepted}, nil
 }
 
-// KeysOfThreads implements paging.Chat.
-func (*options) KeysOfThreads() []string { return nil }
+// LacksThreads implements paging.FlatChat.
+func (*options) LacksThreads() {}

@@ -40,9 +40,9 @@ func (r recipe) render(m actions.Message, chatID string) ([]byte, error) {
 	links, linksAsText := splitLinks(m)
 	title := cmp.Or(actions.ToPrintableSingleLine(m.Title), "(no title)")
 	details := toPrintableLines(slices.Concat(m.Lines, linksAsText))
-	question := toPrintableLines(slices.Concat(m.Question.ListNotes(), m.Question.DescribeAnswers())) // it is never dropped
+	question := toPrintableLines(slices.Concat(listNotes(m.Question), m.Question.DescribeAnswers())) // it is never dropped
 	leadCount := maxDetails + 1
-	if m.Question.HasSummary() {
+	if m.Question != nil && len(m.Question.Summary) > 0 {
 		leadCount = len(toPrintableLines(m.Lines))
 		details = toPrintableLines(slices.Concat(m.Lines, m.Question.Notes, linksAsText))
 		question = toPrintableLines(m.Question.DescribeAnswers())
@@ -137,4 +137,15 @@ func cutMiddle(text string, width int) string {
 		return string(runes[:head]) + "…" + string(runes[len(runes)-(width-head-1):])
 	}
 	return text
+}
+
+// listNotes returns what people read between the link and the commands.
+func listNotes(q *actions.MessageQuestion) []string {
+	switch {
+	case q == nil:
+		return nil
+	case len(q.Notes) > 0:
+		return q.Notes
+	}
+	return []string{q.DescribeVoting()}
 }

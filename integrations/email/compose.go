@@ -104,7 +104,8 @@ func newMailContent(m actions.Message) mailContent {
 		l.Lines = append(l.Lines[:maxMessageLines], fmt.Sprintf("… and %d more lines", more))
 	}
 	if q := m.Question; q != nil {
-		l.QuestionText = actions.TruncateText(actions.ToPrintableSingleLine(strings.Join(q.ListNotes(), " ")), maxMessageLineLength)
+		notes := cmp.Or(strings.Join(q.Notes, " "), q.DescribeVoting())
+		l.QuestionText = actions.TruncateText(actions.ToPrintableSingleLine(notes), maxMessageLineLength)
 		for _, answer := range q.Answers {
 			l.AnswerCommands = append(l.AnswerCommands, actions.AnswerOption{Choice: actions.ToPrintableSingleLine(answer.Choice), Command: actions.ToPrintableSingleLine(answer.Command)})
 		}

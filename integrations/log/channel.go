@@ -54,7 +54,7 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 
 // messageAttrs leaves out what is empty.
 func messageAttrs(key string, m actions.Message) []slog.Attr {
-	if m.Question.HasSummary() && len(m.Question.Details) > 0 { // a log has room
+	if m.Question != nil && len(m.Question.Details) > 0 { // a log has room
 		m.Lines = m.Question.Details
 	}
 	attrs := []slog.Attr{

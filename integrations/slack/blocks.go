@@ -137,7 +137,7 @@ func buildReasonBlocks(lines []string) []messageBlock {
 
 // formatVoters says who must answer. Without a summary that has said so, it adds by when, and what happens otherwise.
 func formatVoters(q actions.MessageQuestion) string {
-	if q.HasSummary() {
+	if len(q.Summary) > 0 {
 		return escapeAndTruncateMrkdwn(actions.ToPrintableSingleLine(strings.Join(q.Notes, " ")), maxVotingInstructionsLength/2)
 	}
 	text := escapeAndTruncateMrkdwn(q.DescribeVoters(), maxVotingInstructionsLength/2-150)

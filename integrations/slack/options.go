@@ -43,9 +43,6 @@ type Options struct {
 	ProxyURL string               `toml:"proxy_url" json:"proxy_url,omitempty" doc:"HTTP proxy."`
 }
 
-// KeysOfThreads implements paging.Chat.
-func (*Options) KeysOfThreads() []string { return []string{"token_file", "token_env"} }
-
 var channelIDPattern = regexp.MustCompile(`^[CGD][A-Z0-9]{6,30}$`)
 
 const channelIDHint = "copy the id, C…, from the end of the channel's details in Slack"

@@ -44,8 +44,7 @@ func (f Filter) Takes(r Rank) bool {
 	}
 }
 
-// Chat is implemented by the options of a kind of channel that people read as a stream of messages.
-type Chat interface {
-	// KeysOfThreads names the keys of which any one gives the channel threads.
-	KeysOfThreads() []string
+// FlatChat marks the options of a kind of chat that shows each message by itself.
+type FlatChat interface {
+	LacksThreads()
 }

@@ -16,7 +16,7 @@ import (
 // AdaptToAudience shortens a message for pagers and rewrites it for stakeholders. Chats get all of it, unless it is a question.
 func AdaptToAudience(m actions.Message, to actions.Audience, about watcher.Entry) actions.Message {
 	m.Audience = to
-	if to != actions.AudienceStakeholders && m.Question.HasSummary() {
+	if to != actions.AudienceStakeholders && m.Question != nil && len(m.Question.Summary) > 0 {
 		return shortenQuestion(m)
 	}
 	switch to {

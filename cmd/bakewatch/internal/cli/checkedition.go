@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/alertmanager"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
@@ -98,7 +99,7 @@ func (e *editionChanges) addFiles(daemon *configs.DaemonConfig, plans []rules.Pl
 }
 
 func (e *editionChanges) addChannel(name string, was, now configs.ChannelOrExecutorConfig) {
-	if was.ChatFilter() != now.ChatFilter() {
+	if settings.ChatFilterOf(was) != settings.ChatFilterOf(now) {
 		addChange(&e.Pages, "", "Channel %s gets results and problems, but no progress (messages).", name)
 	}
 	switch before := was.Options.(type) {

@@ -106,7 +106,8 @@ func (p pageInShift) hidesEndOfCalendar() bool {
 // miscountsVotes casts the votes of each answer until they decide.
 func (p pageInShift) miscountsVotes() bool {
 	w := watcher.RebuildLane(watchedLane, p.History).OpenWatch
-	if !p.Message.Question.HasSummary() || w.Question.IsVetoCountdown {
+	asksForRollback := p.Message.Question != nil && len(p.Message.Question.Summary) > 0
+	if !asksForRollback || w.Question.IsVetoCountdown {
 		return false
 	}
 	var said [2]string

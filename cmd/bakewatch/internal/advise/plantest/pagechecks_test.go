@@ -53,7 +53,7 @@ func findFaultOfPage(m actions.Message, later []actions.Message) string {
 	case m.Level == actions.LevelGood: // a pass says what it rests on
 	case oddsPattern.MatchString(text):
 		return "it has odds"
-	case m.Question.HasSummary() && len(strings.Fields(m.Title+" "+strings.Join(m.Lines, " "))) > 60:
+	case m.Question != nil && len(m.Question.Summary) > 0 && len(strings.Fields(m.Title+" "+strings.Join(m.Lines, " "))) > 60:
 		return "it has over 60 words before its link"
 	case len(waitingPattern.FindAllString(text, -1)) > 1:
 		return "it has several reasons for waiting"

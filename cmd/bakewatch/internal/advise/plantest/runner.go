@@ -98,7 +98,9 @@ func (r Runner) loadConfig(script *Script) (testedConfig, error) {
 		c.logChannels = append(c.logChannels, daemon.LogChannelNames()...)
 		c.chatFilters = map[string]paging.Filter{}
 		for name, channel := range daemon.Channels {
-			c.chatFilters[name] = channel.ChatFilter()
+			if common, has := channel.CommonChannelOptions.(*actions.CommonChannelOptions); has {
+				c.chatFilters[name] = common.Messages
+			}
 		}
 	}
 	plans, problems := configs.LoadAndCheckPlanFiles(paths, daemon, r.Catalog)

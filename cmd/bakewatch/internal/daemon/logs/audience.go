@@ -62,7 +62,7 @@ func (j *Job) AddErrors(d Delivery, m actions.Message) actions.Message {
 		added = addedLines{r.finding.Sentences(), false}
 	}
 	channel.linesByEntry[d.EntrySeq] = added
-	if m.Question.HasSummary() { // they would put off its link
+	if m.Question != nil && len(m.Question.Summary) > 0 { // they would put off its link
 		q := *m.Question
 		q.Notes, m.Question = slices.Concat(added.lines, q.Notes), &q
 		return m

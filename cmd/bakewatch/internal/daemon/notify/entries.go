@@ -138,7 +138,7 @@ func (s *Sender) Deliver(ctx context.Context, owner *loop.Owner, now *settings.S
 	message, audiences := messages.BuildMessageAboutLastEntry(history)
 	notifier := now.Notifiers[channel]
 	audience, isAddressed := messages.AudienceForChannel(channel, n.notificationChannelsOfWatch, audiences)
-	isLeftOut := audience == actions.AudienceChat && !now.DaemonConfig.Channels[channel].ChatFilter().Takes(message.Rank)
+	isLeftOut := audience == actions.AudienceChat && !settings.ChatFilterOf(now.DaemonConfig.Channels[channel]).Takes(message.Rank)
 	if isLeftOut && e.Kind == watcher.EntryWatchOpened { // the watch must know that it has a chat
 		if err := owner.RecordDeliveryResult(ctx, e.Lane, watcher.NotificationDelivery{Channel: channel, Audience: audience, NotifiedEntrySeq: e.Seq, IsLeftOut: true}); err != nil {
 			return err

@@ -20,6 +20,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -171,6 +172,14 @@ func (f *Snapshot) PagerDutyAPI() *pagerduty.ScheduleClient { return f.findSched
 
 func (f *Snapshot) findSchedule(service string) *pagerduty.ScheduleClient {
 	return f.clients[clients.Section{Kind: clients.Schedule, Name: service}].Schedule
+}
+
+// ChatFilterOf returns what a channel gets where it is listed under chat.
+func ChatFilterOf(channel configs.ChannelOrExecutorConfig) paging.Filter {
+	if common, has := channel.CommonChannelOptions.(*actions.CommonChannelOptions); has {
+		return common.Messages
+	}
+	return paging.All
 }
 
 // ResolveAliases uses the plans of all partitions. Otherwise one partition's alias could take another one's events.
