@@ -44,9 +44,9 @@ func newPlatform(d Days, t telling) *platform {
 	first := version{name: oldVersion, intent: feature}
 	p := &platform{telling: t, world: newLiveWorld(d), released: []version{first}, current: first, restored: map[string]string{}}
 	p.FindExecutorFactoryByName = func(string) (actions.ExecutorFactory, bool) { return p, true }
-	p.world.labels = map[string]string{oldVersion: t.naming.spell(oldVersion).label}
+	p.world.labels = map[string]string{oldVersion: t.label.spell(oldVersion, t.naming.spell(oldVersion).label)}
 	for _, v := range d.versions {
-		p.world.labels[v.name] = t.naming.spell(v.name).label
+		p.world.labels[v.name] = t.label.spell(v.name, t.naming.spell(v.name).label)
 	}
 	p.world.playUntil(0)
 	p.metrics = harness.NewSampler(p.world.store, 0) // later samples don't exist yet

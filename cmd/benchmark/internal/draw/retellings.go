@@ -3,6 +3,7 @@ package draw
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -32,6 +33,8 @@ type timing int
 const (
 	sameTimesAndPages timing = iota
 	laterByOutage
+	samePages
+	soonAfterEvent
 	anyTiming
 )
 
@@ -124,6 +127,10 @@ func NewRetellings(seed uint64) Retellings {
 			r.tellings = append(r.tellings, t)
 		}
 	}
+	d = newDice(seed, "retellings of time")
+	for range tellingsPerStory {
+		r.tellings = append(r.tellings, drawTellingOfTime(d, story))
+	}
 	return r
 }
 
@@ -135,6 +142,7 @@ type RetellingsResult struct {
 	Retellings
 	differences []string
 	log         string
+	ofTime      timeCounts
 }
 
 // Judge shrinks each telling that makes a difference to the fewest aspects that still make one.
@@ -146,10 +154,11 @@ func (r Retellings) Judge(ctx context.Context, planLines string) (RetellingsResu
 		if err != nil {
 			return result, err
 		}
+		result.ofTime.add(found.counts)
 		if found.text == "" {
 			continue
 		}
-		for _, a := range aspects {
+		for _, a := range slices.Concat(aspects, timeAspects) {
 			simpler := t
 			a.clear(&simpler)
 			if simpler == t {
@@ -184,11 +193,20 @@ func (r RetellingsResult) String() string {
 // FormatRetellingsReport counts the differences.
 func FormatRetellingsReport(results []RetellingsResult) string {
 	var releases, tellings, differences int
+	var ofTime timeCounts
 	for _, r := range results {
 		releases += len(r.story.versions)
 		tellings += len(r.tellings)
 		differences += len(r.differences)
+		ofTime.add(r.ofTime)
 	}
-	const table = "| stories | releases | retellings | with another result |\n|---|---|---|---|\n| %d | %d | %d | %d |\n"
-	return fmt.Sprintf(table, len(results), releases, tellings, differences)
+	const table = `| %d stories, %d releases | count |
+|---|---|
+| retellings of names, events and outages with another result | %d of %d |
+| retellings of time with another result | %d of %d |
+| under the edition: healthy releases that page for an early event or a constant label | %d of %d |
+| versions that never served, and pass or become a target | %d of %d |
+`
+	return fmt.Sprintf(table, len(results), releases, differences-ofTime.different, tellings-ofTime.tellings, ofTime.different, ofTime.tellings,
+		ofTime.healthyPaged, ofTime.healthy, ofTime.trustedGhosts, ofTime.ghosts)
 }

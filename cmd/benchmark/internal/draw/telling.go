@@ -20,6 +20,9 @@ type telling struct {
 	mark      mark
 	restartAt int // 0: never
 	outage    serverOutage
+	timeTelling
+	// hasEdition is also that of the plain telling which it is held against.
+	hasEdition bool
 }
 
 type naming string
@@ -154,7 +157,8 @@ func (t telling) listEvents(v version, strategy rules.DeploymentStrategy, rollou
 	case toolFirst:
 		events = []sentEvent{toolStarted, started, toolFinished, finished}
 	}
-	if !isLast {
+	events = t.retime(events, isLast)
+	if !isLast || t.mark == "" {
 		return events
 	}
 
@@ -197,5 +201,6 @@ func (t telling) String() string {
 	if o := t.outage; o.reason != "" {
 		add("server", fmt.Sprintf("%s from %s to %s", o.reason, duration(o.from), duration(o.until)))
 	}
+	t.describeTime(add)
 	return cmp.Or(strings.Join(parts, "; "), "plain")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // comparer holds the tellings of one story against its plain telling.
@@ -18,24 +19,64 @@ type comparer struct {
 
 // plainKind has the two differences that the manual promises. A version label can't tell settings apart, so they are
 // judged as if there were none. And what is irreversible stays live.
-type plainKind struct{ hasVersions, isIrreversible bool }
+type plainKind struct{ hasVersions, isIrreversible, hasEdition bool }
 
 // told is what is kept of a run.
 type told struct {
 	accounts []*account
 	log      string
+	// trustsGhost says that a version which never ran has passed, or was some watch's target.
+	trustsGhost bool
 }
 
-type difference struct{ text, log string }
+type difference struct {
+	text, log string
+	counts    timeCounts
+}
+
+// timeCounts are about the tellings of time.
+type timeCounts struct{ tellings, different, healthy, healthyPaged, ghosts, trustedGhosts int }
+
+func (c *timeCounts) add(more timeCounts) {
+	c.tellings += more.tellings
+	c.different += more.different
+	c.healthy += more.healthy
+	c.healthyPaged += more.healthyPaged
+	c.ghosts += more.ghosts
+	c.trustedGhosts += more.trustedGhosts
+}
+
+func (c comparer) countTime(t telling, retold told, isDifferent bool) (counts timeCounts) {
+	if t.timeTelling == (timeTelling{}) {
+		return counts
+	}
+	count := func(of *int, isSo bool) {
+		if isSo {
+			*of++
+		}
+	}
+	counts.tellings = 1
+	count(&counts.different, isDifferent)
+	count(&counts.ghosts, t.ghost != ghost{})
+	count(&counts.trustedGhosts, retold.trustsGhost)
+	mightMislead := t.lead > 0 || t.label != "" && c.story.service.hasVersions
+	for i, v := range c.story.versions {
+		isAtRisk := t.hasEdition && mightMislead && !v.isBad()
+		count(&counts.healthy, isAtRisk)
+		count(&counts.healthyPaged, isAtRisk && retold.accounts[i].pages > 0)
+	}
+	return counts
+}
 
 func (c comparer) tellPlainly(ctx context.Context, like telling) (told, error) {
-	kind := plainKind{hasVersions: c.story.service.hasVersions && like.naming != onlySettings, isIrreversible: like.mark != ""}
+	labelsTell := like.naming != onlySettings && like.label == ""
+	kind := plainKind{hasVersions: c.story.service.hasVersions && labelsTell, isIrreversible: like.mark != "", hasEdition: like.hasEdition}
 	if known, isKnown := c.plain[kind]; isKnown {
 		return known, nil
 	}
 	story := c.story
 	story.service.hasVersions = kind.hasVersions
-	var t telling
+	t := telling{hasEdition: kind.hasEdition}
 	if kind.isIrreversible {
 		t.mark = markedFirst
 	}
@@ -54,17 +95,37 @@ func (c comparer) compare(ctx context.Context, t telling) (difference, error) {
 	if err != nil {
 		return difference{}, err
 	}
+	found := difference{text: c.findDifference(t, plain, retold)}
+	found.counts = c.countTime(t, retold, found.text != "")
+	found.log = fmt.Sprintf("plain:\n%s%s:\n%s", plain.log, t, retold.log)
+	return found, nil
+}
+
+func (c comparer) findDifference(t telling, plain, retold told) string {
+	if retold.trustsGhost {
+		return ghostVersion + " never ran, but has passed or was a target"
+	}
 	for i, v := range c.story.versions {
-		isMarked := t.mark != "" && i == len(c.story.versions)-1
-		if text := t.compareAccounts(plain.accounts[i], retold.accounts[i], isMarked); text != "" {
-			return difference{v.name + " " + text, fmt.Sprintf("plain:\n%s%s:\n%s", plain.log, t, retold.log)}, nil
+		isLast := i == len(c.story.versions)-1
+		want, got := *plain.accounts[i], *retold.accounts[i]
+		if got.isFollowedEarly { // a person's order is about the announced version by then
+			got.mayGoBack = want.mayGoBack
+		}
+		if isLast && t.ending != "" && !v.isBad() { // it is judged, but only a finished rollout passes
+			want.outcomes, want.mayGoBack = slices.DeleteFunc(slices.Clone(got.outcomes), isPass), got.mayGoBack
+		}
+		if text := t.compareAccounts(&want, &got, t.mark != "" && isLast); text != "" {
+			return v.name + " " + text
 		}
 	}
-	return difference{}, nil
+	return ""
 }
+
+func isPass(o watcher.WatchOutcome) bool { return o == watcher.OutcomePassed }
 
 func (t telling) compareAccounts(plain, retold *account, isMarked bool) string {
 	delay := retold.endedAt - plain.endedAt
+	isRolledBack, dueAt := len(plain.restored) > 0, max(plain.endedAt, retold.announcedAt)
 	switch timing := t.loosestTiming(); {
 	case isMarked && t.mark == markedInStep && retold.isOvertaken: // the mark was never sent
 	case isMarked && (len(retold.restored) > 0 || retold.mayGoBack):
@@ -73,16 +134,18 @@ func (t telling) compareAccounts(plain, retold *account, isMarked bool) string {
 		return fmt.Sprintf("%s; told plainly, %s", retold.describeResult(), plain.describeResult())
 	case len(retold.omissions) > 0:
 		return "lacks its commit, artifact or deployer in " + rules.JoinAnd(slices.Compact(retold.omissions))
-	case timing == sameTimesAndPages && plain.pages != retold.pages:
+	case timing == sameTimesAndPages && plain.pages != retold.pages, timing == samePages && plain.pages != retold.pages:
 		return fmt.Sprintf("pages %d times instead of %d", retold.pages, plain.pages)
 	case timing == sameTimesAndPages && delay != 0, timing == laterByOutage && delay > t.outage.until-t.outage.from+longestBackoff:
 		return fmt.Sprintf("is decided at %s instead of %s", harness.FormatSecond(retold.endedAt), harness.FormatSecond(plain.endedAt))
+	case timing == samePages && isRolledBack && delay > catchUpTime, timing == soonAfterEvent && isRolledBack && retold.endedAt > dueAt+catchUpTime:
+		return fmt.Sprintf("is decided at %s, though that was due at %s", harness.FormatSecond(retold.endedAt), harness.FormatSecond(dueAt))
 	}
 	return ""
 }
 
 func (t telling) loosestTiming() (loosest timing) {
-	for _, a := range aspects {
+	for _, a := range slices.Concat(aspects, timeAspects) {
 		without := t
 		a.clear(&without)
 		if without != t {

@@ -30,6 +30,10 @@ type account struct {
 	pages                   int
 	// endedAt is the time of the decision, or else of the watch's end.
 	endedAt int
+	// announcedAt is the time of its first event, if that didn't come ahead.
+	announcedAt int
+	// isFollowedEarly says that another version was announced in its time.
+	isFollowedEarly bool
 	// isOvertaken says that the rollback came before the last event, which a tool then doesn't send.
 	isOvertaken bool
 	// omissions are the pages, reports and statuses that lack what the events had said.
@@ -45,18 +49,23 @@ type tellingRun struct {
 	log      harness.Outcome
 	accounts []*account
 	// details is the event with the current release's commit, once it is sent.
-	details rules.Deployment
+	details     rules.Deployment
+	story       Days
+	trustsGhost bool
 }
 
 func (d Days) tell(ctx context.Context, t telling, planLines string) (told, error) {
+	if t.hasEdition {
+		planLines += "\n" + editionLine
+	}
 	plans, err := loadPlans(d.service, planLines)
 	if err != nil {
 		return told{}, err
 	}
-	r := &tellingRun{platform: newPlatform(d, t), log: harness.NewOutcome(watched)}
+	r := &tellingRun{platform: newPlatform(d, t), log: harness.NewOutcome(watched), story: d}
 	r.platform.now = r.now
 	r.daemon, err = simulation.New(ctx, simulation.Config{
-		Start: harness.DeployedAt, Plans: plans, Sampler: r.platform, BuildRules: ruleCache.BuildRules,
+		Start: harness.TimeOf(-t.lead), Plans: plans, Sampler: r.platform, BuildRules: ruleCache.BuildRules,
 		OnEntry: r.recordEntry, OnMessage: r.recordMessage,
 		RollbackEndsAt: func(*watcher.Watch) time.Time { return harness.TimeOf(r.platform.world.rollout.endsAt) },
 	})
@@ -64,25 +73,35 @@ func (d Days) tell(ctx context.Context, t telling, planLines string) (told, erro
 		return told{}, err
 	}
 	r.daemon.AssumePassed(watchedLane, t.naming.spell(oldVersion).announced)
-	for i, v := range d.versions {
-		if err := r.release(ctx, v, i == len(d.versions)-1); err != nil {
+	for i := range d.versions {
+		if err := r.release(ctx, i); err != nil {
 			return told{}, fmt.Errorf("%s (%s): %w", d, t, err)
 		}
 	}
-	return told{r.accounts, r.log.Story}, r.platform.metrics.Err()
+	return told{r.accounts, r.log.Story, r.trustsGhost}, r.platform.metrics.Err()
 }
 
 func (r *tellingRun) now() int          { return harness.SecondOf(r.daemon.Now()) }
 func (r *tellingRun) current() *account { return r.accounts[len(r.accounts)-1] }
 
 // release runs until the next one is due.
-func (r *tellingRun) release(ctx context.Context, v version, isLast bool) error {
-	p := r.platform
+func (r *tellingRun) release(ctx context.Context, index int) error {
+	p, v := r.platform, r.story.versions[index]
 	this := &account{endedAt: forever}
 	r.accounts = append(r.accounts, this)
 	r.details = rules.Deployment{}
+	if index == 0 {
+		if err := r.announceAhead(ctx); err != nil {
+			return err
+		}
+	}
 	p.deploy(v)
-	events := p.telling.listEvents(v, p.world.service.strategy, span{r.now(), p.world.rollout.endsAt}, isLast)
+	events := p.telling.listEvents(v, p.world.service.strategy, span{r.now(), p.world.rollout.endsAt}, index == len(r.story.versions)-1)
+	if len(events) > 0 {
+		this.announcedAt = events[0].at
+	}
+	ofOthers := slices.Concat(p.telling.listEventsOfGhost(r.story, index, r.now()), p.telling.listEventsAhead(r.story, index+1, r.now()+releaseInterval))
+	this.isFollowedEarly = len(ofOthers) > 0
 	for end := r.now() + releaseInterval; r.now() < end; {
 		if len(p.restored) > 0 && len(events) > 0 {
 			this.isOvertaken = true
@@ -94,6 +113,12 @@ func (r *tellingRun) release(ctx context.Context, v version, isLast bool) error 
 			}
 			if events[0].Commit != "" {
 				r.details = events[0].Deployment
+			}
+		}
+		for ; len(ofOthers) > 0 && ofOthers[0].at <= r.now(); ofOthers = ofOthers[1:] {
+			r.details = rules.Deployment{}
+			if err := r.daemon.Announce(ctx, ofOthers[0].Deployment); err != nil {
+				return err
 			}
 		}
 		if r.now() == p.telling.restartAt && len(r.journal) > 0 && r.now() > 0 { // only an entry preserves the assumed past
@@ -111,6 +136,25 @@ func (r *tellingRun) release(ctx context.Context, v version, isLast bool) error 
 	return r.checkReportAndStatus()
 }
 
+// announceAhead sends the first release's early event, if it has one, and waits for its rollout.
+func (r *tellingRun) announceAhead(ctx context.Context) error {
+	for _, e := range r.platform.telling.listEventsAhead(r.story, 0, 0) {
+		if err := r.daemon.Announce(ctx, e.Deployment); err != nil {
+			return err
+		}
+	}
+	return r.daemon.AdvanceTo(ctx, harness.DeployedAt)
+}
+
+// followGhost reports whether the entry ends a watch of the version that never runs.
+func (r *tellingRun) followGhost(e watcher.Entry) bool {
+	name, lane := r.platform.telling.naming.spell(ghostVersion).announced, r.daemon.Lane(watchedLane)
+	isTarget := lane.OpenWatch != nil && lane.OpenWatch.RollbackTarget.Version == name
+	endsIt := e.Outcome != "" && e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1].Version == name
+	r.trustsGhost = r.trustsGhost || isTarget || endsIt && e.Outcome == watcher.OutcomePassed
+	return endsIt
+}
+
 func (r *tellingRun) recordEntry(entries []watcher.Entry) {
 	r.log.RecordEntry(entries)
 	e := entries[len(entries)-1]
@@ -119,6 +163,9 @@ func (r *tellingRun) recordEntry(entries []watcher.Entry) {
 	}
 	r.journal = append(r.journal, e)
 	r.plan = cmp.Or(e.Plan, r.plan)
+	if r.followGhost(e) {
+		return
+	}
 	this := r.current()
 	this.hasRecovered = this.hasRecovered || e.ServiceRecovered
 	if e.Outcome != "" {
