@@ -25,6 +25,7 @@ type Group struct {
 	source     *read.Source // until the reader starts
 	Reader     *read.Reader
 	book       *course.Book
+	turnover   *course.Turnover
 	harm       *grave.Monitor
 	effects    *effect.Tracker     // nil after a rollback
 	controls   func() control.Runs // may be nil
@@ -90,7 +91,8 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		g.deployedAt, g.isFix = d.OccurredAt, d.Labels["fixes"] != ""
 		g.isOfProxy = g.source.Healthy != nil || g.source.Unavailable != nil
 		isCountedByProxy := g.isOfProxy || g.source.CanaryLabel != ""
-		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isCountedByProxy})
+		ofCourse := course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isCountedByProxy}
+		g.book, g.turnover = course.NewBook(ofCourse), course.NewTurnover(ofCourse)
 		g.harm = grave.NewMonitor(g.source.Interval)
 		g.harm.FollowRollback(c.RollbackBeganAt, c.VerifiesRollback)
 		for _, r := range g.Members {
@@ -192,6 +194,7 @@ func (r *Rule) learnPast(past *picture.Past) {
 	}
 	if g := r.Group; !r.Follows() {
 		g.book.Learn(past)
+		g.turnover.Learn(past)
 		g.harm.Learn(past)
 		if g.effects != nil {
 			g.effects.Learn(past)
@@ -237,6 +240,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 
 func (g *Group) follow(step *picture.Step) {
 	g.log.Add(step)
+	g.turnover.Add(step)
 	g.addToControl(step)
 	if g.effects != nil {
 		g.effects.Add(g.withoutControl(step))

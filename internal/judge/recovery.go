@@ -90,6 +90,7 @@ func (j judged) isWithinAccepted() bool {
 func (p *Plan) ReadServing(evaluations []rules.Evaluation) serving.Now {
 	now := p.readRequests(evaluations)
 	now.RangesEndAt = p.findEndOfRanges()
+	now.Turnover = p.readTurnover()
 	now.Totals, now.EarlierTotals = p.readTotals(meters.ofDeployment), p.readTotals(meters.ofReleaseBefore)
 	return now
 }

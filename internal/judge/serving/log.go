@@ -44,6 +44,8 @@ type Now struct {
 	OldestStart       time.Time
 	// OlderShare of the requests go to versions that were there before it.
 	OlderShare float64
+	// Turnover says when instances and labels came. It is nil while the past is being read, and changes with the next step.
+	Turnover *course.Turnover
 	// IsQuiet says that the service has far less traffic than on the average of the last day.
 	IsQuiet bool
 	// HasBetterRoute reports whether some route had far more of a symptom just before the deployment. It may be nil.

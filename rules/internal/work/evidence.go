@@ -117,6 +117,9 @@ func (e *evidence) add(version, service float64) {
 		e.busiest = max(e.busiest, e.sumRecent().service/e.Patience.Seconds())
 	}
 	share, isDue := e.dueShare()
+	if share == 0 && e.served == 0 { // it is awaited after all, so it has missed nothing
+		e.ofVersion = losses.Shortfall{}
+	}
 	if !isDue {
 		return
 	}

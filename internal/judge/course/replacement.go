@@ -1,0 +1,80 @@
+package course
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+// Replacement says how the instances have changed since some time. Autoscaling adds some, and a crash replaces one.
+// Only a rollout replaces most.
+type Replacement struct {
+	// Change is that of the first new instance of the rollout, and LastAt is when the last one showed.
+	Change
+	LastAt time.Time
+	// Of those that run now, New have started since and Old haven't. Left have gone or restarted.
+	New, Old, Left int
+}
+
+// IsWhole reports whether no old instance is left.
+func (r Replacement) IsWhole() bool { return r.IsMost() && r.Old == 0 }
+
+// IsMost reports whether more than half were replaced.
+func (r Replacement) IsMost() bool { return r.New > r.Old && r.Left > r.Old }
+
+// FindReplacement is zero unless SeesInstances.
+func (t *Turnover) FindReplacement(since time.Time) (r Replacement) {
+	if !t.SeesInstances() {
+		return r
+	}
+	var starts []Change
+	for _, m := range t.members {
+		hasCome, isListed := m.came.SeenAt.After(since), m.seenAt.Equal(t.At)
+		switch {
+		case hasCome && isListed:
+			starts = append(starts, m.came)
+		case hasCome, !m.seenAt.After(since):
+		case !isListed:
+			r.Left++
+		case m.restarted.SeenAt.After(since):
+			starts = append(starts, m.restarted)
+			r.Left++
+		case t.isOnStandby(m):
+			r.Left++
+		default:
+			r.Old++
+		}
+	}
+	if len(starts) == 0 {
+		return r
+	}
+	slices.SortFunc(starts, func(a, b Change) int { return a.SeenAt.Compare(b.SeenAt) })
+	r.New, r.LastAt = len(starts), starts[len(starts)-1].SeenAt
+	r.Change = starts[0]
+	if r.Old > 0 { // an earlier one may only not have had its turn yet
+		r.Change = findFirstOfLastRun(starts)
+	}
+	return r
+}
+
+// isOnStandby is for an old instance that runs on without users, while others serve.
+func (t *Turnover) isOnStandby(m *member) bool {
+	if !t.keepsStandby || t.At.Sub(m.servedAt) < picture.LongestScrape {
+		return false
+	}
+	for _, other := range t.members {
+		if other.servedAt.Equal(t.At) {
+			return true
+		}
+	}
+	return false
+}
+
+func findFirstOfLastRun(starts []Change) Change {
+	i := len(starts) - 1
+	for i > 0 && starts[i].SeenAt.Sub(starts[i-1].SeenAt) <= maxRolloutPause {
+		i--
+	}
+	return starts[i]
+}

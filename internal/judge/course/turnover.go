@@ -1,0 +1,203 @@
+package course
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+const (
+	// maxFollowedLabels of one service mean that its label doesn't hold versions.
+	maxFollowedLabels = 30
+	// departedMemory outlasts the default roll_out, and the past that is read before it.
+	departedMemory = 90 * time.Minute
+)
+
+// Turnover follows which instances and version labels come and go. It is the witness of when a rollout really happened.
+// Call Learn once, and then Add with each step.
+type Turnover struct {
+	// CountsFrom and Version are those of the judged deployment. LabelsTell says that labels show its instances.
+	CountsFrom time.Time
+	Version    string
+	LabelsTell bool
+	// FirstAt and At are the first and the last step with an instance or a label; zero: there was none.
+	FirstAt, At time.Time
+	// HasStartTimes says that a restart in place can't be missed.
+	HasStartTimes bool
+
+	interval     time.Duration
+	isOfProxy    bool
+	keepsStandby bool
+	// emptySince is set while no instance is up.
+	emptySince time.Time
+	members    map[string]*member // by name
+	own        Presence
+	labels     map[string]*Presence
+}
+
+// Change is when something new came. It is zero for what was there from the first step.
+type Change struct {
+	// SeenAt is when it showed. BeganAt is earlier if a downtime led up to that.
+	BeganAt, SeenAt time.Time
+}
+
+// Presence is the last time in which a label was in the metrics.
+type Presence struct {
+	Label string
+	Change
+	// IsThere is about the last step.
+	IsThere bool
+	// absentFor counts only the time in which others were there.
+	absentFor time.Duration
+	wasThere  bool
+}
+
+// member is one name of an instance.
+type member struct {
+	pod                         string
+	came, restarted             Change
+	seenAt, servedAt, downSince time.Time
+}
+
+// NewTurnover returns one that has seen nothing.
+func NewTurnover(c Config) *Turnover {
+	d := c.Deployment
+	return &Turnover{
+		CountsFrom: d.OccurredAt, Version: d.Version, interval: c.Interval, isOfProxy: c.IsOfProxy, keepsStandby: d.Strategy == rules.StrategyBlueGreen,
+		members: map[string]*member{}, labels: map[string]*Presence{},
+	}
+}
+
+// Learn takes the last half hour.
+func (t *Turnover) Learn(past *picture.Past) {
+	t.LabelsTell = past.Fleet.LabelsTellVersion
+	for _, step := range past.Recent {
+		t.Add(step)
+	}
+}
+
+// Add skips a step that couldn't be read.
+func (t *Turnover) Add(step *picture.Step) {
+	f := &step.Fleet
+	if f.Err != nil || !step.At.After(t.At) {
+		return
+	}
+	now := Change{BeganAt: step.At.Add(-t.interval), SeenAt: step.At.Add(-t.interval)}
+	if !t.emptySince.IsZero() && now.SeenAt.Sub(t.emptySince) <= picture.MaxUnmarkedDowntime {
+		now.BeganAt = t.emptySince
+	}
+	if t.FirstAt.IsZero() {
+		now = Change{}
+	}
+	if slices.ContainsFunc(f.Instances, func(i picture.Instance) bool { return !i.IsDown }) {
+		t.emptySince = time.Time{}
+	} else {
+		t.emptySince = cmp.Or(t.emptySince, now.SeenAt)
+	}
+	if len(f.Instances)+len(f.Shares) == 0 {
+		return
+	}
+	t.FirstAt, t.At = cmp.Or(t.FirstAt, step.At), step.At
+	for i := range f.Instances {
+		t.addInstance(&f.Instances[i], now)
+	}
+	t.addLabels(f, now)
+	maps.DeleteFunc(t.members, func(_ string, m *member) bool { return t.At.Sub(m.seenAt) > departedMemory })
+}
+
+func (t *Turnover) addInstance(i *picture.Instance, now Change) {
+	m := t.members[i.Name]
+	switch {
+	case m == nil:
+		m = &member{pod: i.Pod, came: now}
+		t.members[i.Name] = m
+	case m.pod != i.Pod: // a new pod can get the address of an old one
+		m.pod, m.restarted = i.Pod, now
+	case i.Process.IsReplaced:
+		m.restarted = Change{BeganAt: cmp.Or(m.downSince, now.BeganAt), SeenAt: now.SeenAt}
+	}
+	m.seenAt = t.At
+	if i.IsDown {
+		m.downSince = cmp.Or(m.downSince, now.SeenAt)
+	} else {
+		m.downSince = time.Time{}
+	}
+	t.HasStartTimes = t.HasStartTimes || !i.Process.StartedAt.IsZero()
+}
+
+func (t *Turnover) addLabels(f *picture.Fleet, now Change) {
+	t.own.begin(t.interval)
+	for _, p := range t.labels {
+		p.begin(t.interval)
+	}
+	for i := range f.Instances {
+		if f.Instances[i].Version == picture.ThisVersion {
+			t.own.see(t.findChangeOf(f.Instances[i].Name, now))
+		}
+	}
+	for i := range f.Shares {
+		share := &f.Shares[i]
+		if m := t.members[share.Instance]; m != nil && share.Requests() > 0 {
+			m.servedAt = t.At
+		}
+		if share.IsVersion && t.LabelsTell {
+			t.own.see(t.findChangeOf(share.Instance, now))
+		}
+		if share.Label != "" && t.labels[share.Label] == nil && len(t.labels) < maxFollowedLabels {
+			t.labels[share.Label] = &Presence{Label: share.Label}
+		}
+		if p := t.labels[share.Label]; p != nil {
+			p.see(t.findChangeOf(share.Instance, now))
+		}
+	}
+}
+
+// findChangeOf dates a label that shows only with the first request by the start of its instance.
+func (t *Turnover) findChangeOf(instance string, now Change) Change {
+	m := t.members[instance]
+	if m == nil || t.isOfProxy {
+		return now
+	}
+	if start := cmp.Or(m.restarted, m.came); now.SeenAt.Sub(start.SeenAt) <= picture.MaxDowntime {
+		return start
+	}
+	return now
+}
+
+func (p *Presence) begin(interval time.Duration) {
+	if !p.IsThere {
+		p.absentFor += interval
+	}
+	p.IsThere = false
+}
+
+// see takes a label that was gone for longer than a crash lasts for a new arrival.
+func (p *Presence) see(change Change) {
+	if !p.wasThere || p.absentFor > maxRolloutPause {
+		p.Change = change
+	}
+	p.IsThere, p.wasThere, p.absentFor = true, true, 0
+}
+
+// FindVersion returns the last presence of the judged version, and whether it counts as this deployment's: it goes on, or began after its event.
+func (t *Turnover) FindVersion() (p Presence, hasCome bool) {
+	return t.own, t.own.IsThere || t.own.SeenAt.After(t.CountsFrom.Add(-eventLag))
+}
+
+// ListLabels returns those of the last step, oldest first.
+func (t *Turnover) ListLabels() (all []Presence) {
+	for _, p := range t.labels {
+		if p.IsThere {
+			all = append(all, *p)
+		}
+	}
+	slices.SortFunc(all, func(a, b Presence) int { return cmp.Or(a.SeenAt.Compare(b.SeenAt), cmp.Compare(a.Label, b.Label)) })
+	return all
+}
+
+// SeesInstances is false if there are none, and for those of a proxy.
+func (t *Turnover) SeesInstances() bool { return !t.isOfProxy && len(t.members) > 0 }
