@@ -7,7 +7,8 @@ inputs:
   url:         { description: "The daemon's HTTP address. Default: $BAKEWATCH_URL, unless a NATS is named." }
   token:       { description: "A token that may announce and read. Default: $BAKEWATCH_TOKEN." }
   tls-ca:      { description: "The certificate of your own CA, as PEM." }
-  command:     { description: "ready before the deployment, or announce after it.", default: announce }
+  command:     { description: "ready before the deployment, or announce.", default: announce }
+  step:        { description: "For announce: started before the deployment, finished after it, or failed if it fails.", default: finished }
   service:     { description: "The name in the plan. With the chart, it has its namespace: checkout.shop.", default: "${{ github.event.repository.name }}" }
   version:     { description: The version that goes live., default: "${{ github.sha }}" }
   commit:      { description: "What the version was built from. To go back to an old version, name its commit or none.", default: "${{ github.sha }}" }
@@ -34,6 +35,7 @@ runs:
       shell: bash
       env: # never in the script's text, where a value could become a command
         COMMAND: ${{ inputs.command }}
+        STEP: ${{ inputs.step }}
         SERVICE: ${{ inputs.service }}
         VERSION: ${{ inputs.version }}
         COMMIT: ${{ inputs.commit }}
@@ -55,10 +57,43 @@ runs:
       run: |
         if [ -n "${BAKEWATCH_TO:-}" ]; then echo "Skipped: this is Bakewatch's own rollback."; exit 0; fi
         case $COMMAND in ready | announce) ;; *) echo "command must be ready or announce" >&2; exit 2 ;; esac
+        case $STEP in started | finished | failed) ;; *) echo "step must be started, finished or failed" >&2; exit 2 ;; esac
         case $WAIT in true | false) ;; *) echo "wait must be true or false" >&2; exit 2 ;; esac
         case $REVERSIBLE in "" | true | false) ;; *) echo "reversible must be true, false or empty" >&2; exit 2 ;; esac
         private=$(mktemp -d)
         trap 'rm -rf "$private"' EXIT
+        printf '%s\n' "$CREDS" >"$private/creds"
+        printf '%s\n' "$KEY" >"$private/key"
+        printf '%s\n' "$TLS_CA" >"$private/ca"
+        if [ -n "$TOKEN" ]; then export BAKEWATCH_TOKEN=$TOKEN BAKEWATCH_TOKEN_FILE=; fi
+        if [ -n "$TLS_CA" ]; then export BAKEWATCH_TLS_CA=$private/ca; fi
+        export NATS_URL=${NATS:-${NATS_URL:-}}
+        if [ -z "$URL" ] && [ -n "$NATS_URL${BAKEWATCH_STORE:-}" ]; then FAIL_OPEN=${FAIL_OPEN:-true}; else URL=${URL:-${BAKEWATCH_URL:-}}; fi
+        if [ -n "$URL" ]; then unset CREDS KEY; fi
+
+        if [ "$COMMAND" = announce ] && [ "$STEP" != finished ]; then WAIT=false; fi
+        by=${GITHUB_TRIGGERING_ACTOR:-$GITHUB_ACTOR} pipeline=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID id=
+
+        # Without the program, curl announces first, so that the watch doesn't wait for a download or a build.
+        quote() { printf '"'; printf '%s\n' "$1" | sed 's/[\\"]/\\&/g; s/[[:cntrl:]]/ /g; $!s/$/\\n/' | while IFS= read -r line; do printf %s "$line"; done; printf '"'; }
+        call() { printf 'header = %s\n' "$(quote "Authorization: Bearer $BAKEWATCH_TOKEN")" | curl --config - --silent --fail --max-time 10 ${BAKEWATCH_TLS_CA:+--cacert "$BAKEWATCH_TLS_CA"} "$@"; }
+        post() { # fails unless the daemon at $1 has stored the event with the fields $2
+          events=$(call "${1%/}/api/v1/caller" | sed -n 's|.*"events_path": *"\(/events[^"]*\)".*|\1|p')
+          [ -n "$events" ] && call --header 'Content-Type: application/json' --data-binary "{$2}" "${1%/}$events" >"$private/answer" || return 1
+          sed -n -E 's/.*"warning": *"(([^"\\]|\\.)*)".*/Warning: \1/p' "$private/answer" >&2
+          grep -q '"event"' "$private/answer"
+        }
+        if [ "$COMMAND" = announce ] && [ -n "$URL" ] && [ -n "${BAKEWATCH_TOKEN:-}" ] && ! command -v bakewatch >/dev/null; then
+          new=$SERVICE-$VERSION-${private##*.}
+          fields="\"id\":$(quote "$new"),\"service\":$(quote "$SERVICE"),\"version\":$(quote "$VERSION"),\"environment\":$(quote "$ENVIRONMENT"),\"strategy\":\"rolling\""
+          fields="$fields,\"by\":$(quote "$by"),\"commit\":$(quote "$COMMIT"),\"links\":{\"pipeline\":$(quote "$pipeline")},\"notes\":$(quote "$NOTES")${REVERSIBLE:+,\"reversible\":$REVERSIBLE}"
+          if [ -n "$KNOWN_ISSUES" ]; then fields="$fields,\"known_issues\":[$(quote "$KNOWN_ISSUES")]"; fi
+          if [ "$by" != "$GITHUB_ACTOR" ]; then fields="$fields,\"authors\":[$(quote "$GITHUB_ACTOR")]"; fi
+          if [ "$STEP" = failed ]; then fields="$fields,\"step\":\"cancelled\",\"failure_status\":\"failed\""; else fields="$fields,\"step\":\"$STEP\""; fi
+          if post "$URL" "$fields"; then id=$new; echo "Announced $id."; echo "id=$id" >>"$GITHUB_OUTPUT"; fi
+          if [ -n "$id" ] && [ "$WAIT" = false ]; then exit 0; fi
+        fi
+
         if ! command -v bakewatch >/dev/null; then
           platform=$(uname -sm | sed 's/Linux /linux_/; s/Darwin /darwin_/; s/x86_64$/amd64/; s/aarch64$/arm64/')
           release=${RELEASE#v}
@@ -82,19 +117,11 @@ runs:
           fi
           PATH=$private:$PATH
         fi
-        printf '%s\n' "$CREDS" >"$private/creds"
-        printf '%s\n' "$KEY" >"$private/key"
-        printf '%s\n' "$TLS_CA" >"$private/ca"
-        if [ -n "$TOKEN" ]; then export BAKEWATCH_TOKEN=$TOKEN BAKEWATCH_TOKEN_FILE=; fi
-        if [ -n "$TLS_CA" ]; then export BAKEWATCH_TLS_CA=$private/ca; fi
-        export NATS_URL=${NATS:-${NATS_URL:-}}
-        if [ -z "$URL" ] && [ -n "$NATS_URL${BAKEWATCH_STORE:-}" ]; then FAIL_OPEN=${FAIL_OPEN:-true}; else URL=${URL:-${BAKEWATCH_URL:-}}; fi
-        if [ -n "$URL" ]; then unset CREDS KEY; fi
 
         set -- --service "$SERVICE" --version "$VERSION" --environment "$ENVIRONMENT" ${REVERSIBLE:+"--reversible=$REVERSIBLE"} ${URL:+"--url=$URL"} \
-          --by "${GITHUB_TRIGGERING_ACTOR:-$GITHUB_ACTOR}" --commit "$COMMIT" --link "pipeline=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID" \
+          --by "$by" --commit "$COMMIT" --link "pipeline=$pipeline" \
           --notes "$NOTES" ${KNOWN_ISSUES:+"--known-issue=$KNOWN_ISSUES"} ${CREDS:+"--creds=$private/creds"} ${KEY:+"--key=$private/key"}
-        if [ "${GITHUB_TRIGGERING_ACTOR:-$GITHUB_ACTOR}" != "$GITHUB_ACTOR" ]; then set -- "$@" --author "$GITHUB_ACTOR"; fi # a re-run
+        if [ "$by" != "$GITHUB_ACTOR" ]; then set -- "$@" --author "$GITHUB_ACTOR"; fi # a re-run
         if [ "$COMMAND" = ready ]; then
           if [ "$WAIT" = true ]; then set -- "$@" --wait "$TIMEOUT"; fi
           if [ -n "$URL" ] && [ "$FAIL_OPEN" != true ]; then set -- "$@" --timeout 1m; fi # outlasts a restart
@@ -102,8 +129,10 @@ runs:
           exit "${PIPESTATUS[0]}"
         fi
 
-        id=$(bakewatch announce "$@")
-        echo "id=$id" >>"$GITHUB_OUTPUT"
+        if [ -z "$id" ]; then
+          id=$(bakewatch announce "$@" --step "$STEP")
+          echo "id=$id" >>"$GITHUB_OUTPUT"
+        fi
         if [ "$WAIT" = true ]; then
           code=0
           bakewatch wait "$id" --environment "$ENVIRONMENT" --timeout "$TIMEOUT" ${URL:+"--url=$URL"} ${CREDS:+"--creds=$private/creds"} >"$private/result" || code=$?

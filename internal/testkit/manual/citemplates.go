@@ -35,7 +35,7 @@ func NewCITemplateCommand(t testing.TB, root, file string, inputs map[string]str
 		Inputs      ciInputs
 		Spec        struct{ Inputs ciInputs }
 		GitHub      job `yaml:"runs"`
-		GitLab      job `yaml:"bakewatch $[[ inputs.after ]]"`
+		GitLab      job `yaml:"bakewatch $[[ inputs.after ]]$[[ inputs.name ]]"`
 		GitLabReady job `yaml:"bakewatch ready $[[ inputs.environment ]]"`
 	}
 	text, err := os.ReadFile(filepath.Join(root, "docs", "ci", file))
