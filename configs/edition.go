@@ -39,6 +39,7 @@ const (
 	inPlan     rowPlace = ""
 	inScanRule rowPlace = "security-scan" // a rule's place is its kind
 	inHTTP     rowPlace = "http"          // of the config file
+	inSource   rowPlace = "events"
 
 	inPagerDuty    rowPlace = "pagerduty" // a channel's place is its kind too
 	inAlertmanager rowPlace = "alertmanager"
@@ -51,9 +52,11 @@ var editionRows = []editionRow{
 	{"2027", inPlan, "max_decides", true},
 	{"2027", inPlan, "page_on_harm", true},
 	{"2027", inPlan, "page_once", true},
+	{"2027", inPlan, "wait_for_instances", true},
 	{"2027", inScanRule, "new_only", true},
 	{"2027", inScanRule, "ask_without_old_scan", true},
 	{"2027", inHTTP, "guard_ready", true},
+	{"2027", inSource, "watch_from_start", true},
 	{"2027", inChat, "messages", "results"},
 	{"2027", inPagerDuty, "alert_on_rollback", true},
 	{"2027", inAlertmanager, "name_by_severity", true},

@@ -43,7 +43,7 @@ var (
 
 func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 	d.Events = ShippedEventCatalog()
-	tables := root.TablesByName("events")
+	tables, edition := root.TablesByName("events"), editionOf(root)
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		t, source := tables[name], &eventsource.Source{Name: name}
 		if !sourceNamePattern.MatchString(name) {
@@ -56,6 +56,7 @@ func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 		}
 		rejectKeys(t, clusterOnlyKeys, `is only for use = "kubernetes"`, "remove it")
 		source.Transport = d.findTransportOfReading(t)
+		t = t.WithDefaults(edition.defaultsIn(inSource, t), edition.String())
 		t.Decode(source)
 		source.SignatureHeader = cmp.Or(source.SignatureHeader, "X-Hub-Signature-256")
 		source.SignatureScheme = cmp.Or(source.SignatureScheme, eventsource.SchemeHMACSHA256)

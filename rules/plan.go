@@ -34,6 +34,8 @@ type Plan struct {
 	MinBakeDuration    Duration `json:"bake_min"`
 	MaxRolloutDuration Duration `json:"roll_out"`
 	MaxBlindDuration   Duration `json:"blind_for"`
+	// WaitsForInstances lets an event wait for its rollout.
+	WaitsForInstances bool `json:"wait_for_instances,omitempty"`
 	// WaitIfUnsure is how long a rollback waits for a start, or for late trouble to end; nil: the default.
 	WaitIfUnsure *Duration `json:"wait_if_unsure,omitempty"`
 	Pace         pace.Pace `json:"pace,omitempty"`

@@ -167,6 +167,10 @@ func applyNoteToLane(l *Lane, e Entry) {
 	}
 	applyLossNoteToLane(l, e)
 	applyHeritage(l, e)
+	applyStart(l, e)
+	if e.Queue != nil {
+		l.Ledger.Queue = *e.Queue
+	}
 	applyAcceptanceToLane(l, e)
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)

@@ -61,6 +61,7 @@ func (w *Watch) applyLaterDeploymentStep(d rules.Deployment, at time.Time) {
 	w.Change = w.Change.With(d)
 	w.IsRollbackDeployment = w.IsRollbackDeployment || d.Step == rules.DeploymentRolledBackToVersion
 	w.startStageIfNew(d, at)
+	endWaitAtStage(w)
 	w.startBakeIfLive(d, at)
 	w.resumeFailedRollout(d)
 	// Only older versions of Bakewatch journaled new names during a question.
@@ -100,6 +101,10 @@ func isFullyLiveStep(step rules.DeploymentStep) bool {
 // startBakeIfLive starts the bake when the deployment goes live.
 func (w *Watch) startBakeIfLive(d rules.Deployment, at time.Time) {
 	if !w.BakeStartedAt.IsZero() || !isFullyLiveStep(d.Step) {
+		return
+	}
+	if w.start.holdsBake {
+		w.start.isFinished = true
 		return
 	}
 	w.BakeStartedAt = at

@@ -27,7 +27,7 @@ func (l Lane) newWatchClosedEntry(at time.Time, outcome WatchOutcome, reason str
 // finally the watch ends as undecided.
 func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.HasEvaluationOfPreviousRound || w.Question != nil || w.waitsForArming(in.Now) || w.BakeStartedAt.IsZero() {
+	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.HasEvaluationOfPreviousRound || w.Question != nil || w.waitsForArming(in.Now) || w.BakeStartedAt.IsZero() || w.start.arrival.IsPending() {
 		return Entry{}, false
 	}
 	if in.Now.Before(w.BakeEndsAt()) && !hasOutlivedTrouble(w, in.Now, in.EvaluationRound.Evaluations) {
@@ -253,7 +253,7 @@ func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsLost, Evaluations: round.Evaluations, Text: text, PagedByWatchSeq: round.MetricsLossPagedByWatchSeq}, true
 	case w.AreMetricsLost && round.MetricsLostSince.IsZero() && !round.awaitsFirstResults():
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsBack, Text: "Prometheus returns data again. Bakewatch is evaluating what it missed."}, true
-	case !w.IsRolloutSlow && w.BakeStartedAt.IsZero() && in.Now.Sub(w.rolloutDurationStartsAt()) >= time.Duration(w.Plan.MaxRolloutDuration):
+	case !w.IsRolloutSlow && w.BakeStartedAt.IsZero() && !w.start.holdsBake && in.Now.Sub(w.rolloutDurationStartsAt()) >= time.Duration(w.Plan.MaxRolloutDuration):
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicRolloutSlow, Text: w.describeSlowRollout()}, true
 	}
 	return Entry{}, false

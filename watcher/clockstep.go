@@ -55,7 +55,7 @@ func applyClockStep(w *Watch, e Entry) {
 	by := e.ClockStep
 	w.TotalClockStep += by
 	// Never forward: if the time has really passed, the version would become its own baseline.
-	shiftTimes(min(by, 0), &w.Deployment.OccurredAt, &w.OpenedAt)
+	shiftTimes(min(by, 0), &w.Deployment.OccurredAt, &w.OpenedAt, &w.start.announcedAt)
 	shiftTimes(by, &w.BakeStartedAt, &w.rolloutFailedAt, &w.BakeExtendedAt, &w.LastEvaluationsJournaledAt,
 		&w.LabelInferredAt, &w.LastBreachEndedAt, &w.KeptByVoteAt, &w.QuestionPausedAt, &w.LastAskedAt, &w.RollbackIntendedAt, &w.RollbackEndedAt)
 	w.Stage = w.Stage.copyWithChange(func(s *RolloutStage) { shiftTimes(by, &s.StartedAt, &s.PassedAt, &s.LastPutOnHoldAt) })

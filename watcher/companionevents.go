@@ -45,7 +45,7 @@ func (l Lane) isKnownCompanion(d rules.Deployment) bool {
 // isOfWatchedRollout is about an event with another version. The less its name proves, the sooner it must come.
 func (l Lane) isOfWatchedRollout(d rules.Deployment, now time.Time) bool {
 	w, at := l.OpenWatch, cmp.Or(d.OccurredAt, now)
-	delay := min(at.Sub(w.Deployment.OccurredAt).Abs(), at.Sub(w.BakeStartedAt).Abs())
+	delay := min(at.Sub(w.eventTime()).Abs(), at.Sub(w.BakeStartedAt).Abs())
 	switch {
 	case l.wasWatchOpenedByJob(): // its own events are known, so this is another run
 		return false

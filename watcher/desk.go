@@ -190,6 +190,9 @@ type WatchView struct {
 	Change deployed.Change `json:"change,omitzero"`
 	// VersionText says how the version was matched to the metrics or discovered there, in full sentences.
 	VersionText string `json:"version_match,omitempty"`
+	// QueuedEventID announces a newer version that hasn't appeared yet, and QueuedText says so. The view of that event has no WatchSeq.
+	QueuedEventID string `json:"queued_id,omitempty"`
+	QueuedText    string `json:"queued,omitempty"`
 	// GitText says where Git stands after the rollback, in full sentences.
 	GitText string `json:"git,omitempty"`
 	// AwaitedPullRequest is the address of the rollback's pull request, while that is open.

@@ -22,7 +22,7 @@ type Discovery struct {
 // ExplainsDiscovery reports whether the lane knows the version, or may know it under another name.
 func (l Lane) ExplainsDiscovery(found Discovery) bool {
 	live := l.Ledger.expectedVersion()
-	return len(l.versionsCalled(found.Label)) > 0 ||
+	return len(l.versionsCalled(found.Label)) > 0 || isNamedInQueue(l, found.Label) ||
 		live != "" && !l.isVersionSeen(found.AllVersions, live) && l.didAppearWithDeployment(found.SeenVersion)
 }
 

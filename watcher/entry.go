@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
@@ -137,6 +138,9 @@ type Entry struct {
 	ReopensWatchSeq uint64         `json:"reopens,omitempty"`      // opened, closed: nothing was deployed, this watch only takes that ended one's version back
 	IsToldByLead    bool           `json:"told_by_lead,omitempty"` // the same people hear it from the watch that decides about the release
 	SameImage       []string       `json:"same_image,omitempty"`   // ruled, decided: services that got the image too; verified: those without a breach
+
+	Start *history.Start `json:"start,omitempty"` // noted
+	Queue *history.Queue `json:"queue,omitempty"` // noted: after this entry
 
 	Acceptance    *acceptance.Acceptance `json:"acceptance,omitempty"` // noted
 	Heritage      *heritage              `json:"heritage,omitempty"`   // noted

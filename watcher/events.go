@@ -28,6 +28,9 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 	}
 	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	w := l.OpenWatch
+	if e, isQueued := newEntryForQueuedVersion(l, d, in); isQueued {
+		return e, e.Kind != ""
+	}
 	if e, ok := l.newRollbackFloorLiftedNote(d); ok {
 		return e, true
 	}
@@ -68,6 +71,8 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return l.newUndoneByGitOpsNote(in), true
 	case w != nil && w.mayExecutorBeRunning():
 		return w.newWaitingNote(d, in.DeploymentEvent.Plan), true
+	case mustQueue(l, d, in):
+		return newQueuingNote(l, d, in), true
 	}
 	return l.newWatchOpenedEntry(d, in.DeploymentEvent.Plan, in), true
 }
@@ -96,9 +101,11 @@ func (l Lane) newHandoverEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
 	return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: new(l.ledgerAfterReplacement(in, successor{d, history.Event}, reason))}, true
 }
 
-// ledgerBefore leaves out a failed rollout that the deployment replaces.
+// ledgerBefore leaves out a failed rollout that the deployment replaces, and one that never came.
 func (l Lane) ledgerBefore(d rules.Deployment) Ledger {
-	if l.OpenWatch.HasRolloutFailed() && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
+	w := l.OpenWatch
+	hasNotCome := w != nil && w.start.arrival.IsPending() && w.RollbackDecision == nil
+	if (w.HasRolloutFailed() || hasNotCome) && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
 		return l.ledgerWithoutDeployment()
 	}
 	return l.Ledger
@@ -130,7 +137,7 @@ const clockTolerance = 5 * time.Second
 // Such an event must neither start the bake nor end the watch.
 func (w *Watch) isEventOfEarlierDeployment(d rules.Deployment) bool {
 	sameVersion := d.Version == w.Deployment.Version && w.RollbackResult == nil && d.EventID != w.Deployment.EventID && !d.ShouldWatchAgain
-	return sameVersion && d.Step != rules.DeploymentStarted && !d.OccurredAt.IsZero() && d.OccurredAt.Before(w.Deployment.OccurredAt.Add(-clockTolerance))
+	return sameVersion && d.Step != rules.DeploymentStarted && !d.OccurredAt.IsZero() && d.OccurredAt.Before(w.eventTime().Add(-clockTolerance))
 }
 
 // concernsEvent reports whether the event is a step of the watched version or, during a rollback,
@@ -186,7 +193,11 @@ func (l Lane) newWatchOpenedEntryKnownBy(by history.Witness, d rules.Deployment,
 	}
 	if w := l.OpenWatch; w != nil {
 		e.Outcome = w.outcomeIfSupersededNow()
-		ledger = l.ledgerAfterReplacement(in, successor{d, by}, l.describeRollbackByHelm(d))
+		newer := successor{d, by}
+		if ledger.Queue.Due > 0 { // the open watch's version has served until now
+			newer.OccurredAt, newer.Step = in.Now, rules.DeploymentStarted
+		}
+		ledger = l.ledgerAfterReplacement(in, newer, l.describeRollbackByHelm(d))
 		if w.Question != nil {
 			e.Text = fmt.Sprintf("The question about %s is closed, because %s replaces it.", w.Deployment.Version, d.Version)
 		}

@@ -43,7 +43,7 @@ func FindMatterToFollowUp(l *Lane, now time.Time) followup.Matter {
 func NewFollowUpQuestion(l *Lane, plan *rules.Plan) target.Question {
 	past := l.Ledger.PastWatches
 	last := l.Ledger.lastWatch()
-	deployedAt := past[slices.IndexFunc(past, last.continues)].OpenedAt
+	deployedAt := past[slices.IndexFunc(past, last.continues)].startedAt()
 	q := target.Question{
 		Record:     target.Record{DeployedAt: cmp.Or(last.RolledBackAt, last.ClosedAt), At: last.ClosedAt},
 		From:       last.ClosedAt,

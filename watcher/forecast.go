@@ -17,7 +17,7 @@ const minForecastShift = time.Minute
 
 // decideRulingOnRound takes into account that a new question keeps the watch open, so that a calendar may end in time.
 func decideRulingOnRound(l Lane, in LaneInput) authority.Ruling {
-	w, c := l.OpenWatch, l.rulingInput(in, in.EvaluationRound.Evaluations)
+	w, c := l.OpenWatch, withoutServingTarget(l, in, l.rulingInput(in, in.EvaluationRound.Evaluations))
 	ruling := authority.DecideRulingOnBreaches(c)
 	deadline := in.Now.Add(time.Duration(ruling.MatchedAuthority.VoteTimeout))
 	opensQuestion := ruling.Power == rules.PowerAsk && w.Ruling.Power < rules.PowerAsk

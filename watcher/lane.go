@@ -118,6 +118,7 @@ type Watch struct {
 	isUnreadyNoteDue      bool
 	wasDiscovered         bool // so its previous version may be only a label, even after an event has joined it
 
+	start            watchStart
 	jobState         *jobState
 	mayBeRollbackJob bool
 

@@ -90,7 +90,7 @@ func (l Ledger) isEarlierVersionLiveInstead() bool {
 // newLiveVersionNote tells people once when the executor's answer has changed for good.
 func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 	seen := in.LiveVersion
-	if seen == nil || seen.Version == l.Ledger.LastKnownLiveVersion() || l.OpenWatch.HasRolloutFailed() {
+	if seen == nil || seen.Version == l.Ledger.LastKnownLiveVersion() || l.OpenWatch.HasRolloutFailed() || mayYetArrive(l, seen.Version, in.Now) {
 		return Entry{}, false
 	}
 	check, isChecked := l.LiveVersionCheck(in.Now)

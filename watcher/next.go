@@ -66,6 +66,7 @@ var whatHappenedOutside = []transition{
 	Lane.newRollbackEndEntry,
 	Lane.newProposalNote,
 	Lane.newAwaitedMergeEndEntry,
+	newEntryFromQueue,
 	Lane.newEntryForEvent,
 	newRulingAfterMark,
 	Lane.newWaitingDeploymentWatchEntry, // deployed during the rollback
@@ -90,6 +91,8 @@ var whatFollows = []transition{
 	Lane.newRollbackIntentEntry,
 	Lane.newRollbackDelayNote,
 	newWorseNote,
+	newStartNote,
+	newGivenUpEntry,
 	Lane.newFailedRolloutEndEntry,
 	Lane.newLiveVersionNote,
 	Lane.newRollbackVerificationEntry,
@@ -198,7 +201,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote(ruling)
 	}
-	ruling.PowerOnRequest = authority.DecideRulingOnRequest(l.rulingInput(in, ruling.Evaluations)).Power
+	ruling.PowerOnRequest = authority.DecideRulingOnRequest(withoutServingTarget(l, in, l.rulingInput(in, ruling.Evaluations))).Power
 	joined := findQuestionWithSameVotes(in.JoinableQuestions, ruling)
 	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: joined, TellsOfControl: w.mustTellOfControl(ruling)}, true
 }
@@ -251,7 +254,8 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 // still lead to a decision.
 func (l Lane) inputHasUsableEvaluations(in LaneInput) bool {
 	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil &&
-		!l.mayToolHaveGoneBack(in) && !l.isBeingReplaced(in) && !l.isBeingReverted(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound)
+		!l.mayToolHaveGoneBack(in) && !l.isBeingReplaced(in) && !l.isBeingReverted(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound) &&
+		!predatesStart(l.OpenWatch, in)
 }
 
 // newRollbackIntentEntry records what is about to be done about the decision: a rollback, or the plan's

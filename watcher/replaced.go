@@ -17,7 +17,7 @@ import (
 // nameNewerVersion returns "" for a label that a rollback can't harm, or that is no version of the service.
 func (l Lane) nameNewerVersion(label string) string {
 	w := l.OpenWatch
-	if w == nil || w.RollbackDecision != nil || w.reopens != nil || l.ID.FeatureFlag != "" || !rules.IsValidName(label) {
+	if w == nil || w.RollbackDecision != nil || w.reopens != nil || l.ID.FeatureFlag != "" || !rules.IsValidName(label) || isNamedInQueue(l, label) {
 		return ""
 	}
 	name := l.AnnouncedName(label)

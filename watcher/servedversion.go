@@ -79,7 +79,7 @@ func (l Lane) withAnnouncedName(served ServedVersion) (ServedVersion, bool) {
 		doubt = fmt.Sprintf("The metrics show %s before this rollout, but the events name %s.", name, d.PreviousVersion)
 	}
 	served.Name, served.DoubtReason = name, cmp.Or(served.DoubtReason, doubt)
-	return served, rules.IsValidName(name) && l.Ledger.mayReturnTo(name, d)
+	return served, rules.IsValidName(name) && !isConstantLabel(l.Ledger, name) && l.Ledger.mayReturnTo(name, d)
 }
 
 // areSpelledAlike is true for 1.9 and 2.0 or two commits, but not for 1.9 and v2.0 or shop:2.0.
@@ -128,5 +128,5 @@ func (w *Watch) failsToServe() bool {
 	isDown := w.IsLikelyCauseOfBreach() && w.KeptByVoteAt.IsZero() && slices.ContainsFunc(w.Plan.Rules, func(spec rules.RuleSpec) bool {
 		return spec.WatchesLife() && slices.Contains(w.Ruling.BreachedRuleNames, spec.Name)
 	})
-	return isDown || w.HasRolloutFailed() || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
+	return isDown || w.HasRolloutFailed() || w.start.arrival.IsPending() || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
 }

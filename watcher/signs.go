@@ -21,8 +21,10 @@ func (w *Watch) Rollout() rules.Rollout {
 		r.Stage, r.StageStartedAt = w.Stage.Name, w.Stage.StartedAt
 	case r.EndedAt.IsZero() && w.mayBeHeldAtGate(): // it may wait for its first traffic for hours
 		r.Stage, r.StageStartedAt = "0%", w.OpenedAt
+	case w.start.owesNoShare():
+		r.Stage, r.StageStartedAt = "0%", w.OpenedAt
 	case r.EndedAt.IsZero():
-		r.EndedAt = w.OpenedAt.Add(time.Duration(w.Plan.MaxRolloutDuration))
+		r.EndedAt = findRolloutDeadline(w)
 	}
 	return r
 }

@@ -144,7 +144,7 @@ func (w *Watch) newEarlyStagePassNote(in LaneInput) (Entry, bool) {
 // the current stage's bake ended.
 func (w *Watch) rolloutDurationStartsAt() time.Time {
 	if w.Stage == nil {
-		return w.OpenedAt
+		return findRolloutBeginning(w)
 	}
 	return w.stageBakeEndsAt()
 }

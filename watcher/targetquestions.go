@@ -37,7 +37,7 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 		}
 		past, _ := ledger.lastWatchOf(t.version)
 		if !hasRecord && past.Outcome == OutcomePassed && !t.from.IsZero() {
-			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true, IsFixed: ledger.isNamedAsFixed(t.version, w.Deployment)}
+			q.Record = target.Record{DeployedAt: past.startedAt(), At: past.ClosedAt, HadPassed: true, IsFixed: ledger.isNamedAsFixed(t.version, w.Deployment)}
 		}
 		if !hasRecord && ledger.wasOnlySeen(t) {
 			q.Record = target.Record{DeployedAt: t.from}

@@ -49,7 +49,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	}
 	isWithdrawn := ledger.expectedVersion() != past.Version
 	record.IsPartial = w.BakeStartedAt.IsZero() || isWithdrawn
-	record.NeverStarted = record.NeverStarted || w.HasRolloutFailed() || l.Ledger.isEarlierVersionLiveInstead() ||
+	record.NeverStarted = record.NeverStarted || w.HasRolloutFailed() || w.start.arrival.IsPending() || l.Ledger.isEarlierVersionLiveInstead() ||
 		w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
 	if request := w.Ruling.PersonRollbackRequest; request != nil && w.hasOpenOrPausedQuestion() {
 		record.Harm, record.Rule = request.RequestedBy+" requested a rollback.", authority.ManualRequestRuleName
@@ -158,6 +158,7 @@ func wouldPass(w *Watch, last []rules.Evaluation) bool {
 func (l Lane) ledgerAfterReplacement(in LaneInput, newer successor, reason string) Ledger {
 	w := l.OpenWatch
 	ledger := l.Ledger.withPastWatch(w.toPastWatch(in.Now, w.outcomeIfSupersededNow(), reason))
+	ledger = withoutOvertakenEvents(ledger, w, newer)
 	return recordEndedWatch(l, ledger, in, newer).withoutTargetFixedBy(newer.Deployment)
 }
 

@@ -181,6 +181,10 @@ func (w *Watch) DescribeVersion() string {
 	switch version := versionname.Code(w.Deployment.Version); {
 	case w.IsUnannounced:
 		return version + " was discovered in Prometheus. Without an announcement, a rollback needs people to agree."
+	case w.start.constant != "":
+		return strings.TrimSpace(describeConstant(w.start.constant) + " " + w.start.text)
+	case w.start.text != "":
+		return w.start.text
 	case w.VersionLabels[version] != "", w.hasCountedEventsByVersion():
 		return describeVersionMatch(version, w.VersionLabels.labelOf(version), !w.LabelInferredAt.IsZero())
 	}

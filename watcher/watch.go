@@ -65,6 +65,9 @@ func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 	if d.Version == d.PreviousVersion && !versionname.IsSameDeployment(name, previousName) { // last, because it parses, and every tick comes here
 		d.PreviousVersion = "" // earlier watches gave both one label, and a version is no control for itself
 	}
+	if !w.movedStart().IsZero() && w.RollbackResult == nil {
+		d.Step = rules.DeploymentStarted // no instance before that time is the version's
+	}
 	if w.RollbackResult == nil || w.RollbackIntent == nil || w.RollbackIntent.RunsFallbackInsteadOfRollback {
 		return d
 	}
@@ -139,7 +142,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		Image: parseDeployedName(w.Deployment).Image, Build: w.build(), Commit: w.Deployment.Commit, RollbackJob: w.jobRun(at), MayBeRollbackJob: w.mayBeRollbackJob,
 		DidNotServe: outcome != OutcomePassed && w.failsToServe(), FallbackExecutorName: w.decidedFallback(),
 	}
-	line.IsWorse = w.isWorse
+	line.IsWorse, line.StartedAt = w.isWorse, w.movedStart()
 	line.Release, line.WasHealthyPart = w.Deployment.Release, w.goesBackHealthy()
 	if result := w.RollbackResult; result != nil && result.Status != actions.ResultDone && w.Ruling.Release != nil {
 		line.LiveAfterFailure = result.LiveVersion

@@ -12,6 +12,8 @@ type Reading struct {
 	Name string `toml:"name"`
 	// Detect is an expression that is true for the tool's payloads. If it fails, it is false.
 	Detect string `toml:"detect"`
+	// Started is an expression that is true if a status which is otherwise ignored says that the deployment has begun.
+	Started string `toml:"started"`
 	// NamesMustMatchSubject refuses an event on the native subject of another service or
 	// environment. Otherwise the subject's names replace the tool's.
 	NamesMustMatchSubject bool `toml:"names_must_match_subject"`

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // attentionStateAfterEntry says what the entry means for a person who was paged about its watch.
@@ -29,6 +30,8 @@ func attentionStateAfterEntry(level actions.MessageLevel, e messageContext) acti
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicMetricsBack && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
 	case e.NoteTopic == watcher.NoteTopicAccepted && e.Order != nil && !hasOtherPageReason(e.watchAfter):
+		return actions.AttentionResolved
+	case e.NoteTopic == topic.AppearedLate && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
 	case e.NoteTopic == watcher.NoteTopicGraveHarmOver && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved

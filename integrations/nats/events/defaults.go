@@ -22,6 +22,8 @@ func (t *translation) readFields() (rules.Deployment, error) {
 		}
 		t.ensureValidID()
 		names = longLineConstraint // until aliases are resolved
+	} else if textOf(t.fields["id"]) == "" {
+		t.deriveNativeID()
 	}
 	if !t.isStrict {
 		t.repairFields()
@@ -61,6 +63,20 @@ func (t *translation) ensureValidID() {
 	default:
 		t.origins["id"] = "the body"
 	}
+	t.setHashAsID(content)
+}
+
+// deriveNativeID is the same for each delivery of a stored message. A new message gets a new ID, unless it states its time.
+func (t *translation) deriveNativeID() {
+	content, origin := fmt.Appendf(nil, "%s %s", t.subject, t.data), "the subject and the body"
+	if t.fields["at"] == nil { // going back to a version repeats its body
+		content, origin = fmt.Appendf(content, " %d", t.storedAt.UnixNano()), "the subject, the body and the time of arrival"
+	}
+	t.origins["id"] = origin
+	t.setHashAsID(content)
+}
+
+func (t *translation) setHashAsID(content []byte) {
 	sum := sha256.Sum256(content)
 	t.setField("id", "sha256:"+hex.EncodeToString(sum[:16]), "a hash of "+t.origins["id"])
 }

@@ -32,6 +32,8 @@ func (t *translation) decideStep() (failure string, err error) {
 	case s.outcome == eventsource.OutcomeFailed:
 		t.setField("step", rules.DeploymentCancelled, quoteValue(s.text)+" in "+s.origin)
 		return s.text, nil
+	case s.outcome == eventsource.OutcomeIgnored && t.isStart():
+		t.setField("step", rules.DeploymentStarted, quoteValue(s.text)+" in "+s.origin)
 	case s.outcome == eventsource.OutcomeIgnored:
 		return "", newNothingToWatchError("%s in %s is not a finished deployment", quoteValue(s.text), s.origin)
 	case step != "":
@@ -47,6 +49,15 @@ func (t *translation) decideStep() (failure string, err error) {
 		return "", newInvalidEventError("status", undecidedHint, "the event says neither that the deployment finished nor that it failed")
 	}
 	return "", nil
+}
+
+// isStart reports whether the tool has begun to deploy, and the source wants to know. A source's own status decides alone.
+func (t *translation) isStart() bool {
+	if !t.source.WatchesFromStart || t.reading.Started == "" || t.source.Status != "" {
+		return false
+	}
+	isStart, err := eventsource.Expression{Key: "when", Text: t.reading.Started}.Evaluate(t.input())
+	return err == nil && isStart == true
 }
 
 const undecidedHint = `send "step": "finished" or a status such as "success", or set when or status in [events.NAME]`

@@ -67,6 +67,8 @@ type Sources struct {
 	FindLogErrors func(watch uint64, loggedInPerson string) (f logpattern.Finding, hasWholeLines bool)
 	// ShowWeek returns what is known of a lane's last week. It may start a read only if a person has opened the page. It is optional.
 	ShowWeek func(id rules.LaneID, isOpened bool) week.View
+	// ListRefusals returns the events that were refused lately, the newest first. It is optional.
+	ListRefusals func() []Mistake
 	// History must be fed with the journal's entries.
 	History *History
 	// Now returns the time, in the zone that the pages show.

@@ -27,6 +27,7 @@ type nowPage struct {
 	QuestionsOutsideFilter int
 	OpenApprovals          shortList[openApproval]
 	Problems               shortList[laneProblem]
+	Refusals               shortList[Mistake]
 	RunningCount           int
 	RunningWithPlots       []*shownWatch
 	RunningAsLines         shortList[*shownWatch]
@@ -61,6 +62,7 @@ func (d *Dashboard) buildNowPage(r pageRequest) (page, error) {
 		QuestionsOutsideFilter: countQuestions(allLanes) - countQuestions(lanes),
 		OpenApprovals:          newShortList(listOpenApprovals(lanes), maxBannerLines),
 		Problems:               newShortList(d.listLaneProblems(lanes, r.now), maxBannerLines),
+		Refusals:               newShortList(d.listDistinctRefusals(), maxRefusalLines),
 		RunningCount:           len(running),
 		RunningWithPlots:       running[:plotted],
 		RunningAsLines:         newShortList(running[plotted:], maxWatchesAsLines),
@@ -73,6 +75,22 @@ func (d *Dashboard) buildNowPage(r pageRequest) (page, error) {
 		content.OtherQuestions = newShortList(questions[1:], maxBannerLines)
 	}
 	return page{Title: title, Section: "Now", UpdatesItself: true, templateName: "now", content: content}, nil
+}
+
+// maxRefusalLines leaves the page to the watches.
+const maxRefusalLines = 3
+
+// listDistinctRefusals keeps the newest of those with the same sender and reason.
+func (d *Dashboard) listDistinctRefusals() (distinct []Mistake) {
+	if d.ListRefusals == nil {
+		return nil
+	}
+	for _, m := range d.ListRefusals() {
+		if !slices.ContainsFunc(distinct, func(known Mistake) bool { return known.Place == m.Place && known.Message == m.Message }) {
+			distinct = append(distinct, m)
+		}
+	}
+	return distinct
 }
 
 func listOpenWatchesMostUrgentFirst(lanes []watcher.LaneView, r pageRequest) (questions, running []*shownWatch) {

@@ -44,6 +44,17 @@ var (
 	pageAndChat = []actions.Audience{actions.AudiencePage, actions.AudienceChat}
 )
 
+// The topics of notes about a watch's start.
+const (
+	Awaited       = "not-yet-live"
+	NeverAppeared = "never-appeared"
+	AppearedLate  = "appeared-late"
+	StartFound    = "start-found"
+	RolledOut     = "rolled-out"
+	ConstantLabel = "constant-label"
+	Queued        = "queued"
+)
+
 var rows = map[string]Row{
 	// Events
 	"no-plan":           {Level: actions.LevelWarning, To: chat, IsSummarized: true, NeedsDeployment: true},
@@ -58,6 +69,15 @@ var rows = map[string]Row{
 	"irreversible-late": {Level: actions.LevelUrgent, To: pageAndChat, MustBeUnderstood: true, MayPageAfterEnd: true, NeedsDeployment: true},
 	"not-ready":         {Level: actions.LevelWarning, To: chat},
 	"renamed":           {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsProgress: true},
+
+	// The start
+	Awaited:       {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsProgress: true},
+	NeverAppeared: {Level: actions.LevelUrgent, To: pageAndChat},
+	AppearedLate:  {Level: actions.LevelGood, To: chat},
+	StartFound:    {Level: actions.LevelInfo, To: chat, IsProgress: true},
+	RolledOut:     {IsSilent: true},
+	ConstantLabel: {Level: actions.LevelWarning, To: chat},
+	Queued:        {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsProgress: true},
 
 	// The bake
 	"blind":            {Level: actions.LevelUrgent, To: pageAndChat},

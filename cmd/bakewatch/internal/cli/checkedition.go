@@ -142,6 +142,9 @@ func (e *editionChanges) addPlan(before, after rules.Plan) {
 	if after.Paging.OnHarm && !before.Paging.OnHarm {
 		addChange(&e.Pages, before.Service, "Harm that stays live pages when it is proven. During a disarm, and for another cause, only a major outage pages early (page_on_harm).")
 	}
+	if after.WaitsForInstances && !before.WaitsForInstances {
+		addChange(&e.Pages, before.Service, "A version that is announced before its rollout pages only after %s, and its bake begins when it appears (wait_for_instances).", after.MaxRolloutDuration)
+	}
 	if after.Paging.Once && !before.Paging.Once {
 		addChange(&e.Pages, before.Service, "A rollback that people know of doesn't page, nor a question within 2m of an automatic one (page_once).")
 	}

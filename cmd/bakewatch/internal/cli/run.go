@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -66,7 +67,7 @@ func (p *Program) runDaemon(ctx context.Context, file, replica, pod string, log 
 		return err
 	}
 	defer logWhenStopping(ctx, log)()
-	log.Info("bakewatch is running", "http", d.HTTPAddress(), "cluster", cfg.ClusterName, "version", version.Current().Version, "revision", version.Current().Revision)
+	log.Info("bakewatch is running", "http", d.HTTPAddress(), "subjects", strings.Join(d.EventSubjects(), " "), "cluster", cfg.ClusterName, "version", version.Current().Version, "revision", version.Current().Revision)
 	stop := startReloadingOnHangup(ctx, hangups, d, log)
 	defer stop()
 	err = d.Run(ctx)

@@ -89,7 +89,7 @@ func (p *Program) waitAndPrintWatchResult(ctx context.Context, w waitOptions) er
 		return p.printWaitResultAndReturnExitError(view, waitExitCodeOfOutcome(view.Outcome))
 	case ctx.Err() == nil && end.Err() != nil && waiter.wasWatchFound:
 		return p.printWaitTimeoutAndReturnExitError(view, w.timeout)
-	case isVersionNotWatchedError(err):
+	case isVersionNotWatchedError(err), waiter.wasWatchFound && view.WatchSeq == 0 && errors.As(err, new(*exitError)):
 		return err
 	}
 	hint := "check the ID, and that the service has a plan; to see what happened: bakewatch tail --since 15m"
@@ -157,6 +157,10 @@ func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, err
 				exitCode: exitCodeUsage, err: fmt.Errorf("this is the number of %s %s before its release, and not of a watch", view.Lane.Service, view.Version),
 				hint: "wait for approvals with bakewatch ready --wait, or for the bake with the ID that announce prints",
 			}
+		case errors.Is(err, watcher.ErrNotFound) && w.wasWatchFound && view.WatchSeq == 0:
+			return view, &exitError{
+				exitCode: waitExitCodeOfOutcome(watcher.OutcomeCancelled), err: fmt.Errorf("%s never appeared: it was cancelled, has failed, or a newer version came first", view.Version),
+			}
 		case err == nil && w.isDone():
 			return w.lastWatchView, nil
 		case err == nil:
@@ -211,8 +215,15 @@ func (w *watchWaiter) connectAndUpdateLastWatchView(ctx context.Context) error {
 		}
 		return err
 	}
+	isAskedByService := !w.wasWatchFound && w.watchRef.NumberEventIDOrService != view.EventID && w.watchRef.NumberEventIDOrService != strconv.FormatUint(view.WatchSeq, 10)
+	if isAskedByService && view.QueuedEventID != "" { // the last announcement is meant, and not the version before it
+		w.wasWatchFound, w.watchRef.NumberEventIDOrService = true, view.QueuedEventID
+		return w.connectAndUpdateLastWatchView(ctx)
+	}
 	w.wasWatchFound, w.lastWatchView = true, view
-	w.watchRef.NumberEventIDOrService = strconv.FormatUint(view.WatchSeq, 10)
+	if view.WatchSeq != 0 {
+		w.watchRef.NumberEventIDOrService = strconv.FormatUint(view.WatchSeq, 10)
+	}
 	return nil
 }
 

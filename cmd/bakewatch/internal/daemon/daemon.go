@@ -82,6 +82,8 @@ type Daemon struct {
 	partition      *partition.Member
 	intake         *intake.Receiver
 	preparations   *intake.Preparations
+	refusals       *intake.Refusals
+	refusalNews    *notify.RefusalReporter
 	sender         *notify.Sender
 	onCallTracker  *oncall.Tracker
 	rollbackSwitch *arming.Switch
@@ -164,6 +166,8 @@ func (d *Daemon) wire() {
 		Config:         func() *configs.DaemonConfig { return d.settings.Load().DaemonConfig },
 		ListContainers: d.intake.Inventory.ListContainers, FollowUp: d.sender.SendLogErrors, Now: d.clock.Now, Log: log,
 	}
+	d.refusalNews = &notify.RefusalReporter{Sender: d.sender}
+	d.refusals = &intake.Refusals{Receiver: d.intake, OnNew: d.reportRefusals}
 	d.holds = &holds.Keeper{Facts: facts, Journal: d.journal, Partition: d.partition.Name, FindExecutor: d.findExecutor, Send: d.sender.SendToChats, Log: log}
 	d.onCallTracker = oncall.New(d.settings, d.metrics.FailingSchedules, log)
 	d.clockFollower = &clock.Follower{Clock: d.clock, Jump: d.role.stepClock, Log: log}
@@ -171,11 +175,18 @@ func (d *Daemon) wire() {
 	d.health.registerStateGauges(d.metrics.Registry)
 }
 
+// reportRefusals leaves the chats to the active replica.
+func (d *Daemon) reportRefusals(newest []nats.DeadLetter, count int) {
+	if d.role.isActive.Load() {
+		d.refusalNews.Add(newest, count)
+	}
+}
+
 func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 	n := d.cfg.DaemonConfigAtStart.NATS
 	cfg := nats.Config{
 		ReplicaName: d.cfg.ReplicaName, Partition: d.cfg.DaemonConfigAtStart.PartitionName(), ExistingEventStream: n.DeploymentStreamName, CreateStreams: n.CreateStreams, ReplicasOfNewStreams: n.ReplicasOfNewStreams, Log: d.cfg.Log,
-		EventSubjects:      append(nats.DefaultEventSubjects(), d.cfg.DaemonConfigAtStart.Events.Subjects()...),
+		EventSubjects:      d.EventSubjects(),
 		ExternalServerURLs: n.ExternalServerURLs, CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, Login: n.NATSLogin,
 		JetStreamDomain: n.JetStreamDomain, MaxStreamBytes: int64(n.MaxStreamBytes), Retention: time.Duration(n.Retention),
 		TLS: nats.TLSFiles{CAFile: n.TLS.CAFile, CertFile: n.TLS.CertFile, KeyFile: n.TLS.KeyFile},
@@ -245,7 +256,7 @@ func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.pages = &pages{
 		settings: d.settings, configFile: d.cfg.DaemonConfigFilePath, catalog: d.cfg.ComponentCatalog, embeddedCount: len(d.embeddedPrometheusServers),
 		journal: d.journal, history: dashboard.NewHistory(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, logs: d.sender.Logs,
-		weeks: d.newWeekCache(),
+		weeks: d.newWeekCache(), refusals: d.refusals,
 	}
 	d.rows = &releaserows.Keeper{
 		Conn: d.natsConn, Journal: d.journal, Facts: d.factStore, History: d.pages.history, Belongs: d.partition.BelongsInHistory, IsActive: d.role.isActive.Load, Log: d.cfg.Log,
@@ -263,6 +274,11 @@ func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 
 // HTTPAddress returns the host and port of the HTTP server.
 func (d *Daemon) HTTPAddress() string { return d.webServer.Addr() }
+
+// EventSubjects returns those on which it listens for deployments.
+func (d *Daemon) EventSubjects() []string {
+	return append(nats.DefaultEventSubjects(), d.cfg.DaemonConfigAtStart.Events.Subjects()...)
+}
 
 // NATSConn returns the connection to NATS.
 func (d *Daemon) NATSConn() *nats.Conn { return d.natsConn }
@@ -298,6 +314,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("reloads", func(ctx context.Context) error {
 		return d.sender.ReportUnapplied(ctx, d.cfg.ReplicaName, d.loader.ListUnapplied)
 	})
+	beside.startTask("refused events", d.refusals.Run)
+	beside.startTask("news of refusals", d.refusalNews.Run)
 	beside.startTask("workloads", d.intake.Deriver.Run)
 	beside.startTask("switches", d.rollbackSwitch.Run)
 	beside.startTask("clock", d.clockFollower.Run)

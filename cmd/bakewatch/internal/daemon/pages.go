@@ -39,6 +39,7 @@ type pages struct {
 	role          *role
 	clock         *clock.Steady
 	logs          *logs.Job
+	refusals      *intake.Refusals
 	desk          atomic.Pointer[protectionDesk] // nil on a standby
 }
 
@@ -55,6 +56,7 @@ func (g *pages) newDashboard() *dashboard.Dashboard {
 		ForecastLanes:    g.forecastLanes,
 		GlanceAtLanes:    g.glanceAtLanes,
 		FindLogErrors:    g.logs.FindErrors,
+		ListRefusals:     g.listRefusals,
 		ShowWeek:         g.showWeek,
 		History:          g.history,
 		Now:              func() time.Time { return g.clock.Now().Local() },
@@ -71,6 +73,16 @@ func (g *pages) listLanes(ctx context.Context) ([]watcher.LaneView, error) {
 		}
 	}
 	return lanes, err
+}
+
+// listRefusals returns those of the last day, the newest first.
+func (g *pages) listRefusals() (all []dashboard.Mistake) {
+	for _, letter := range slices.Backward(g.refusals.List()) {
+		if time.Since(letter.RefusedAt) < 24*time.Hour {
+			all = append(all, dashboard.Mistake{Place: cmp.Or(letter.Subject, letter.Path), Message: letter.Reason, Hint: fmt.Sprint("bakewatch dead show ", letter.Seq)})
+		}
+	}
+	return all
 }
 
 // withDefaultEnvironment takes the first environment of a service that has only a plan.

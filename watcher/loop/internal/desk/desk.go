@@ -82,6 +82,10 @@ func (d *Desk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watche
 	}
 	last := uint64(0)
 	err = d.cfg.Loop.Call(ctx, func(context.Context) error {
+		if queued, isQueued := d.findQueuedEvent(ref); isQueued {
+			view = queued
+			return nil
+		}
 		found, h, err := d.findWatch(ref)
 		if err != nil {
 			return err

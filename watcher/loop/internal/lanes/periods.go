@@ -23,10 +23,10 @@ func (h *State) Periods() (p picture.Periods) {
 	for i, past := range h.Ledger.PastWatches {
 		switch {
 		case !h.Ledger.DidWatchEndBadly(past) && isIncident(past): // it was replaced before the proof
-			p.Bad = append(p.Bad, rules.TimeRange{From: rules.PeriodAroundDeployment(past.OpenedAt).From, To: past.ClosedAt})
-			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
+			p.Bad = append(p.Bad, rules.TimeRange{From: rules.PeriodAroundDeployment(findStart(past)).From, To: past.ClosedAt})
+			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(findStart(past)))
 		case !h.Ledger.DidWatchEndBadly(past):
-			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
+			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(findStart(past)))
 		case past.Record != nil && past.Record.Harm == "" && !past.Record.IsExcused && !past.DidNotServe:
 		case past.Outcome != watcher.OutcomeKeptByVotes && live[i].To.After(past.ClosedAt):
 			lasted := min(maxLingering, live[i].To.Sub(past.ClosedAt))
@@ -47,7 +47,7 @@ func (h *State) Periods() (p picture.Periods) {
 			p.Lingering = append(p.Lingering, limitHarm(rules.TimeRange{From: previous.ClosedAt, To: w.Deployment.OccurredAt}))
 		}
 		p.HasUntoldDoubt = hasLeftUntoldDoubt(previous)
-		p.WasPreviousExcused = previous.Record.HasOtherCause() && rules.PeriodAroundDeployment(previous.OpenedAt).OverlapsAny(h.listReadHarm())
+		p.WasPreviousExcused = previous.Record.HasOtherCause() && rules.PeriodAroundDeployment(findStart(previous)).OverlapsAny(h.listReadHarm())
 	}
 	return p
 }
@@ -152,10 +152,12 @@ func findEndOfPrevious(previous watcher.PastWatch, w *watcher.Watch) time.Time {
 	if previous.Version == w.Deployment.Version && previous.RolledBackAt.IsZero() { // its instances have this version
 		return time.Time{}
 	}
-	from := cmp.Or(previous.RolledBackAt, previous.OpenedAt)
+	from := cmp.Or(previous.RolledBackAt, findStart(previous))
 	between := w.Deployment.OccurredAt.Sub(from)
 	if cmp.Or(w.SeenDeploymentEvents...).Step == rules.DeploymentStarted {
 		return from.Add(min(between, usualRollout))
 	}
 	return from.Add(min(between/2, time.Minute))
 }
+
+func findStart(p watcher.PastWatch) time.Time { return cmp.Or(p.StartedAt, p.OpenedAt) }

@@ -79,6 +79,9 @@ func (l *Snapshot) WatchView(disarmedReason string) watcher.WatchView {
 	}
 	view = view.WithEvaluations(l.evaluationsOfOpenWatch())
 	view.GitText, view.AwaitedPullRequest = l.Ledger.DescribeProposal(view.WatchSeq)
+	if next := l.Ledger.Queue.FindNext(); next.EventID != "" {
+		view.QueuedEventID, view.QueuedText = next.EventID, next.Version+" was announced, and is watched as soon as it appears."
+	}
 	return view
 }
 

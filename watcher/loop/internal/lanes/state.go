@@ -90,12 +90,17 @@ func (h *State) Current() *evaluate.Watch {
 	case w == nil || e == nil:
 		return nil
 	case w == h.judged:
-	case w.Seq == h.judged.Seq && e.VerifiesRollback == (w.RollbackResult != nil) && maps.Equal(h.placeholders, w.CurrentlyJudgedDeployment().PlaceholderValues()):
+	case w.Seq == h.judged.Seq && e.VerifiesRollback == (w.RollbackResult != nil) && maps.Equal(h.placeholders, w.CurrentlyJudgedDeployment().PlaceholderValues()) &&
+		hasSameStartAndLabel(w, h.judged):
 		h.follow()
 	default:
 		return nil
 	}
 	return h.Evaluator
+}
+
+func hasSameStartAndLabel(a, b *watcher.Watch) bool {
+	return a.Deployment.OccurredAt.Equal(b.Deployment.OccurredAt) && a.Plan.SeriesSelection.TellsVersionsApart() == b.Plan.SeriesSelection.TellsVersionsApart()
 }
 
 func (h *State) follow() {

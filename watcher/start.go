@@ -1,0 +1,265 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/phrase"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
+)
+
+// A watch has one start, Deployment.OccurredAt. It is the event's time until the instances show another. A late event moves it
+// back for every plan. With wait_for_instances, an early event waits, and the start moves to when they come.
+
+// rolloutsToGiveUp is how many times roll_out a version is awaited. People are paged after the first.
+const rolloutsToGiveUp = 3
+
+// watchStart is the fold of a watch's notes about its start.
+type watchStart struct {
+	arrival history.Arrival
+	// announcedAt is the event's time, if the start has moved.
+	announcedAt time.Time
+	// holdsBake says that the tool's word isn't enough to begin the bake, and isFinished that it has given that.
+	holdsBake, isFinished bool
+	constant              string
+	text                  string // of the last note that still holds
+}
+
+// owesNoShare is true while a version is awaited beyond its tool's word, or beyond roll_out.
+func (s watchStart) owesNoShare() bool {
+	isAwaitedAfterEnd := s.arrival == history.Awaited && s.isFinished
+	return isAwaitedAfterEnd || s.arrival == history.Overdue
+}
+
+// eventTime orders the watch among events.
+func (w *Watch) eventTime() time.Time { return cmp.Or(w.start.announcedAt, w.Deployment.OccurredAt) }
+
+// movedStart is zero while the event's time stands.
+func (w *Watch) movedStart() time.Time {
+	if w.start.announcedAt.IsZero() {
+		return time.Time{}
+	}
+	return w.Deployment.OccurredAt
+}
+
+func (p PastWatch) startedAt() time.Time { return cmp.Or(p.StartedAt, p.OpenedAt) }
+
+// newStartNote comes before any ruling, so that none rests on a wrong start.
+func newStartNote(l Lane, in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if !l.inputHasUsableEvaluations(in) {
+		return Entry{}, false
+	}
+	seen := findTurnover(w, in)
+	if seen == nil {
+		return Entry{}, false
+	}
+	if e, isConstant := newConstantLabelNote(l, seen); isConstant {
+		return e, true
+	}
+	if !mayFindStart(w) {
+		return Entry{}, false
+	}
+	found := findSighting(l, in, seen)
+	switch {
+	case found.arrival == history.Arrived && isAnnouncedLate(l, found):
+		lateness := phrase.Duration(w.eventTime().Sub(found.SeenAt).Round(time.Second))
+		text := fmt.Sprintf("%s began to roll out %s before its event. Bakewatch judges it from there, and compares with the time before.", w.Deployment.Version, lateness)
+		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Arrived, KnownBy: found.by, MovesTo: found.SeenAt}, text), true
+	case found.arrival == history.Arrived && isOlderThanPast(l, found, seen):
+		text := fmt.Sprintf("%s has served for over %s before its event. Bakewatch counts from the event, so it compares the version with itself.", w.Deployment.Version, rules.Duration(maxLookBack))
+		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Unclear}, text), true
+	case !w.Plan.WaitsForInstances:
+		return Entry{}, false
+	case found.arrival == history.Arrived:
+		return newArrivalNote(w, found, seen.At)
+	}
+	return newWaitNote(w, found, seen, in.Now)
+}
+
+func newNoteAboutStart(name NoteTopic, s history.Start, text string) Entry {
+	return Entry{Kind: EntryNoted, NoteTopic: name, Start: &s, Text: text}
+}
+
+// mayMoveStart is false once people have been told of a breach: its evidence must stay.
+func mayMoveStart(w *Watch) bool {
+	return w.start.announcedAt.IsZero() && w.Ruling.DecidingRuleName == "" && !w.hasOpenOrPausedQuestion() && w.KeptByVoteAt.IsZero()
+}
+
+func isAnnouncedLate(l Lane, found sighting) bool {
+	w := l.OpenWatch
+	isLate := found.SeenAt.After(findEndOfLastRollout(l)) && w.eventTime().Sub(found.SeenAt) > usualAnnouncementDelay
+	isProven := found.by == history.Label || found.isRolledOut && isFullyLiveStep(w.SeenDeploymentEvents[0].Step)
+	return isLate && isProven && mayMoveStart(w)
+}
+
+// isOlderThanPast is true for a label that was there in all of the last half hour, although the lane knew another version.
+func isOlderThanPast(l Lane, found sighting, seen *course.Turnover) bool {
+	w := l.OpenWatch
+	isOld := found.SeenAt.IsZero() && w.eventTime().Sub(seen.FirstAt) >= maxLookBack && found.isRolledOut
+	return isOld && w.start.arrival == "" && l.Ledger.hasWatchedVersion(w.Deployment.PreviousVersion)
+}
+
+// newArrivalNote ends the wait. A later one begins the bake, if the tool had reported the rollout's end ahead of time.
+func newArrivalNote(w *Watch, found sighting, now time.Time) (Entry, bool) {
+	switch w.start.arrival {
+	case history.Unclear:
+		return Entry{}, false
+	case history.Arrived:
+		isOver := found.isRolledOut || w.Deployment.Strategy == rules.StrategyCanary || !now.Before(findRolloutDeadline(w))
+		return newNoteAboutStart(topic.RolledOut, history.Start{RolledOutAt: now}, ""), w.start.holdsBake && isOver
+	default:
+	}
+	s, text := history.Start{Arrival: history.Arrived, KnownBy: found.by}, ""
+	earliness := found.BeganAt.Sub(w.eventTime())
+	isWithinRollOut := w.start.arrival != "" || earliness <= time.Duration(w.Plan.MaxRolloutDuration) || found.by == history.Label
+	switch {
+	case earliness > w.labelSettleTime() && isWithinRollOut && mayMoveStart(w):
+		s.MovesTo = found.BeganAt
+		text = fmt.Sprintf("%s began to roll out %s after its event. Bakewatch judges it from there.", w.Deployment.Version, phrase.Duration(earliness.Round(time.Second)))
+	case w.start.text != "" && w.start.arrival.IsPending():
+		text = w.Deployment.Version + " has appeared."
+	}
+	if w.start.arrival == history.Overdue {
+		return newNoteAboutStart(topic.AppearedLate, s, text), true
+	}
+	return newNoteAboutStart(topic.StartFound, s, text), true
+}
+
+// newWaitNote begins the wait for a version's instances, and ends it after roll_out.
+func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time) (Entry, bool) {
+	version, rollOut := w.Deployment.Version, w.Plan.MaxRolloutDuration
+	isTimeUp := now.Sub(w.eventTime()) >= time.Duration(rollOut) && !seen.At.Before(w.OpenedAt)
+	switch arrival := w.start.arrival; {
+	case arrival == "" && found.arrival.IsPending() && seen.At.Sub(w.eventTime()) >= w.labelSettleTime() && !w.mayBeHeldAtGate():
+		return newNoteAboutStart(topic.Awaited, history.Start{Arrival: found.arrival, KnownBy: found.by}, describeWait(w, found)), true
+	case arrival == history.Unseen && isTimeUp:
+		text := fmt.Sprintf("No rollout has replaced the instances within %s. %s may need none, so Bakewatch counts from its event.", rollOut, version)
+		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Unclear, RolledOutAt: now}, text), true
+	case arrival == history.Awaited && isTimeUp && !w.HasRolloutFailed() && w.Question == nil:
+		text := fmt.Sprintf("%s hasn't appeared %s after its event. %s It can't pass until it does. Check the rollout, or end the watch: bakewatch cancel %d",
+			version, rollOut, describeWhatServes(seen), w.Seq)
+		return newNoteAboutStart(topic.NeverAppeared, history.Start{Arrival: history.Overdue}, text), true
+	}
+	return Entry{}, false
+}
+
+// describeWait is empty after the event of a rollout's start, which promises nothing else.
+func describeWait(w *Watch, found sighting) string {
+	switch {
+	case w.BakeStartedAt.IsZero() && !w.start.isFinished:
+		return ""
+	case found.arrival == history.Unseen:
+		return fmt.Sprintf("No rollout has replaced the instances yet. %s passes only after one has, or after %s.", w.Deployment.Version, w.Plan.MaxRolloutDuration)
+	}
+	return fmt.Sprintf("%s hasn't appeared yet. Its bake begins when it does. If that takes more than %s, Bakewatch pages.", w.Deployment.Version, w.Plan.MaxRolloutDuration)
+}
+
+func describeWhatServes(seen *course.Turnover) string {
+	var labels []string
+	for _, p := range seen.ListLabels() {
+		labels = append(labels, p.Label)
+	}
+	if len(labels) == 0 {
+		return "Most instances are still those from before."
+	}
+	return "The metrics show " + formatVersionLabels(labels) + "."
+}
+
+func findRolloutDeadline(w *Watch) time.Time {
+	return findRolloutBeginning(w).Add(time.Duration(w.Plan.MaxRolloutDuration))
+}
+
+// findRolloutBeginning is when roll_out begins to count.
+func findRolloutBeginning(w *Watch) time.Time { return later(w.OpenedAt, w.movedStart()) }
+
+// mayYetArrive keeps the executor's answer from being told as a mismatch, while an early event explains it.
+func mayYetArrive(l Lane, live string, now time.Time) bool {
+	w := l.OpenWatch
+	if w == nil || !w.Plan.WaitsForInstances {
+		return false
+	}
+	isYoung := w.start.arrival == "" && now.Sub(w.OpenedAt) < usualAnnouncementDelay
+	return isNamedInQueue(l, live) || isYoung && mayFindStart(w) && live == w.Deployment.PreviousVersion
+}
+
+// newGivenUpEntry ends the watch of a version that never came. The one before it is still live.
+func newGivenUpEntry(l Lane, in LaneInput) (Entry, bool) {
+	if !l.inputHasUsableEvaluations(in) {
+		return Entry{}, false
+	}
+	w := l.OpenWatch
+	patience := rolloutsToGiveUp * time.Duration(w.Plan.MaxRolloutDuration)
+	if w.start.arrival != history.Overdue || in.Now.Sub(w.OpenedAt) < patience || w.Question != nil || in.EvaluationRound.CatchingUp {
+		return Entry{}, false
+	}
+	l.Ledger = l.ledgerWithoutDeployment()
+	return l.newWatchClosedEntry(in.Now, OutcomeCancelled, fmt.Sprintf("It hasn't appeared within %s. If it still comes, announce it again.", rules.Duration(patience))), true
+}
+
+func applyStart(l *Lane, e Entry) {
+	if e.Start == nil || l.OpenWatch == nil {
+		return
+	}
+	w, s := *l.OpenWatch, *e.Start
+	l.OpenWatch = &w
+	l.Ledger.Habits = l.Ledger.Habits.After(w.start.arrival, s)
+	if s.Constant != "" {
+		applyConstantLabel(l, s.Constant)
+		return
+	}
+	if s.Arrival != "" {
+		w.start.arrival, w.start.text = s.Arrival, e.Text
+	}
+	cameLater := s.MovesTo.After(w.Deployment.OccurredAt)
+	if !s.MovesTo.IsZero() {
+		w.start.announcedAt, w.Deployment.OccurredAt = w.eventTime(), s.MovesTo
+		l.Ledger = l.Ledger.withHistory(l.Ledger.History().WithStart(s.MovesTo))
+	}
+	if s.Arrival == history.Awaited || cameLater {
+		w.start.holdsBake = true
+		w.start.isFinished = w.start.isFinished || !w.BakeStartedAt.IsZero()
+		w.BakeStartedAt = time.Time{}
+	}
+	switch {
+	case !w.start.holdsBake:
+	case !w.start.isFinished: // then the tool's word will do
+		w.start.holdsBake = w.start.arrival.IsPending()
+	case !s.RolledOutAt.IsZero():
+		w.start.holdsBake, w.BakeStartedAt = false, later(s.RolledOutAt, w.Deployment.OccurredAt)
+	}
+}
+
+// endWaitAtStage takes a stage for the tool's word that instances serve.
+func endWaitAtStage(w *Watch) {
+	if w.Stage != nil && (w.start.arrival.IsPending() || w.start.holdsBake) {
+		w.start.arrival, w.start.text, w.start.holdsBake, w.start.isFinished = history.Unclear, "", false, false
+	}
+}
+
+// withoutServingTarget takes the rollback out of a ruling whose only complaint is that the version hasn't appeared. It would restore what serves.
+func withoutServingTarget(l Lane, in LaneInput, c authority.RulingInput) authority.RulingInput {
+	w := l.OpenWatch
+	isOtherBreach := func(e rules.Evaluation) bool { return stopsPass(w.Plan, e) && e.Sign != rules.SignNoUsers }
+	seen := findTurnover(w, in)
+	if seen == nil || !mayFindStart(w) || c.RollbackRequest != nil || slices.ContainsFunc(c.Evaluations, isOtherBreach) {
+		return c
+	}
+	found := findSighting(l, in, seen)
+	hasJustCome := found.arrival == history.Arrived && seen.At.Sub(found.SeenAt) < maxTimeWithoutData && found.SeenAt.After(w.eventTime())
+	isMissing := found.arrival == history.Awaited || hasJustCome
+	if isMissing && seen.LabelsTell && c.RollbackTarget.Version == w.Deployment.PreviousVersion {
+		reason := w.Deployment.PreviousVersion + " still serves, so there is nothing to undo."
+		if !w.Plan.WaitsForInstances {
+			reason += " If events come before their rollouts, set wait_for_instances = true in the plan."
+		}
+		c.RollbackTarget = authority.RollbackTarget{MissingReason: reason}
+	}
+	return c
+}
