@@ -126,6 +126,9 @@ func (e *planExplainer) explainAuthoritiesAndCalendars(p rules.Plan) {
 
 func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 	e.writeLine("Bakewatch watches a deployment for %s after it goes live, and %s.", p.BakeDuration, e.describeWarmUp(p.Rules[0]))
+	if len(p.EarlyPassGroups) > 0 {
+		e.writeLine("Someone in %s can pass it early. It is still watched to the end.", rules.JoinOr(p.EarlyPassGroups))
+	}
 	if hasStatisticalTests(p) {
 		if p.MinBakeDuration < p.BakeDuration {
 			e.writeLine("A deployment can pass after %s, once the tests prove it healthy.", p.MinBakeDuration)

@@ -22,3 +22,11 @@ func (l *planLoader) loadAcceptByLabel() {
 	}
 	l.resolvedPlan.RulesAcceptedByLabel = l.decodedPlanFile.AcceptByLabel
 }
+
+func (l *planLoader) loadEarlyPassGroups() {
+	const key = "pass_by"
+	for _, name := range l.decodedPlanFile.EarlyPassGroups {
+		l.daemonConfig.checkGroupExistsAndSize(l.rootTable, key, key, name, 1)
+	}
+	l.resolvedPlan.EarlyPassGroups = l.decodedPlanFile.EarlyPassGroups
+}

@@ -65,6 +65,9 @@ func groupsNamedByPlan(p rules.Plan) []string {
 			named[group] = true
 		}
 	}
+	for _, group := range p.EarlyPassGroups {
+		named[group] = true
+	}
 	for group := range p.MaxReadyVotesByGroup() {
 		named[group] = true
 	}

@@ -44,6 +44,8 @@ type Plan struct {
 	FalseAlarmRate Probability `json:"false_alarms,omitempty"`
 	// Objective is for reports and for `ready`; 0: not set.
 	Objective Objective `json:"objective,omitempty"`
+	// EarlyPassGroups may pass a version before its bake is over.
+	EarlyPassGroups []string `json:"pass_by,omitempty"`
 	// RulesAcceptedByLabel may have a change accepted by the event's label accept.
 	RulesAcceptedByLabel []string `json:"accept_by_label,omitempty"`
 	// DependsOn are services that may cause a breach instead.

@@ -30,7 +30,7 @@ var noteTopicByAcceptanceState = map[acceptance.State]NoteTopic{
 	acceptance.Agreed: NoteTopicAccepted, acceptance.Pending: NoteTopicAcceptVote, acceptance.TakenBack: NoteTopicUnaccepted,
 }
 
-// AcceptanceVote accepts a finding, or takes that back.
+// AcceptanceVote needs no question. It accepts a finding, takes that back, or passes the version early.
 type AcceptanceVote struct {
 	Vote authority.Vote
 	// Ended is the watch with the finding, as the journal has it, but with today's plan; nil: it is the open one.
@@ -76,7 +76,13 @@ func (l Ledger) acceptedLevels(d rules.Deployment, plan *rules.Plan) serving.Lev
 
 // CheckAcceptanceVote returns why in.Acceptance doesn't count, or nil.
 func CheckAcceptanceVote(l Lane, in LaneInput) error {
-	if _, err := countAcceptanceVote(l, in); err != nil {
+	var err error
+	if hasPassVote(in) {
+		_, err = countPassVote(l, in)
+	} else {
+		_, err = countAcceptanceVote(l, in)
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return nil
@@ -131,7 +137,7 @@ func AcceptableChange(r *authority.Ruling) ceiling.List {
 
 // newAcceptanceEntry also lets a vote that isn't enough count as one to keep, so that silence doesn't roll back meanwhile.
 func newAcceptanceEntry(l Lane, in LaneInput) (Entry, bool) {
-	if in.Acceptance == nil {
+	if in.Acceptance == nil || hasPassVote(in) {
 		return Entry{}, false
 	}
 	w, vote, ended := l.OpenWatch, in.Acceptance.Vote, in.Acceptance.Ended

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
@@ -209,6 +210,9 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicNewerDeploymentCancelled: func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil },
 	NoteTopicDeployedUnready:          func(w *Watch, _ Entry) { w.isUnreadyNoteDue = false },
 	NoteTopicRolledBackElsewhere:      applyElsewhereNote,
+	earlypass.TopicVoted:              applyPassVote,
+	earlypass.TopicPassed:             applyPassVote,
+	earlypass.TopicWithdrawn:          applyPassWithdrawal,
 	NoteTopicElsewhereLifted:          applyElsewhereNote,
 	noteTopicElsewhereUpdated:         applyElsewhereNote,
 	NoteTopicDeploymentFailed:         applyDeploymentFailure,

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release"
@@ -30,7 +31,7 @@ type Desk interface {
 	ListLanes(ctx context.Context) ([]LaneView, error)
 	// ShowWatch returns an open or past watch, or a candidate.
 	ShowWatch(ctx context.Context, ref WatchRef) (WatchView, error)
-	// RecordVote records a vote on a watch's open question, or about a finding or a candidate. The vote's proof says who
+	// RecordVote records a vote on a watch's open question, or about a finding, an early pass or a candidate. The vote's proof says who
 	// voted; Person is ignored.
 	RecordVote(ctx context.Context, ref WatchRef, vote authority.Vote) (WatchView, error)
 	// CancelWatch ends an open watch. During a question, the person's vote to keep must be enough to end that.
@@ -193,6 +194,9 @@ type WatchView struct {
 	// QueuedEventID announces a newer version that hasn't appeared yet, and QueuedText says so. The view of that event has no WatchSeq.
 	QueuedEventID string `json:"queued_id,omitempty"`
 	QueuedText    string `json:"queued,omitempty"`
+	// EarlyPass has the votes to pass it before the end of its bake. PassedEarlyAt is set while they count.
+	EarlyPass     earlypass.Pass `json:"early_pass,omitzero"`
+	PassedEarlyAt time.Time      `json:"passed_early,omitzero"`
 	// GitText says where Git stands after the rollback, in full sentences.
 	GitText string `json:"git,omitempty"`
 	// AwaitedPullRequest is the address of the rollback's pull request, while that is open.

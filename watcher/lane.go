@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
@@ -119,6 +120,7 @@ type Watch struct {
 	wasDiscovered         bool // so its previous version may be only a label, even after an event has joined it
 
 	start            watchStart
+	earlyPass        earlypass.Pass
 	jobState         *jobState
 	mayBeRollbackJob bool
 

@@ -114,6 +114,10 @@ func (v WatchView) hasRollbackDecision() bool {
 
 // promotionVerdict is hold in every doubt: missing data neither promotes nor rolls back.
 func (v WatchView) promotionVerdict() PromotionVerdict {
+	isAtStage := v.Stage != nil && v.Outcome == "" // which other environments may hold
+	if !v.PassedEarlyAt.IsZero() && !isAtStage {
+		return PromotionVerdictPromote
+	}
 	switch v.Outcome {
 	case OutcomePassed:
 		return PromotionVerdictPromote
@@ -143,6 +147,9 @@ func (v WatchView) describeStatus() string {
 		sentences = append(sentences, fmt.Sprintf("Stage %s hasn't passed yet.", v.Stage.Name))
 	} else if v.Stage != nil {
 		sentences = append(sentences, fmt.Sprintf("Stage %s passed.", v.Stage.Name))
+	}
+	if !v.PassedEarlyAt.IsZero() {
+		sentences = append(sentences, cmp.Or(v.EarlyPass.Describe(v.Version), "People passed it early."))
 	}
 	if v.RolloutFailureText != "" {
 		sentences = append(sentences, v.RolloutFailureText)

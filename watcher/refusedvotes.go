@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 )
 
 // RefusedVote is a vote or an order that doesn't count.
@@ -101,7 +102,7 @@ func (u UnprovenVote) RefusalError() error {
 // ToAnonymousVote returns what may be journaled: no name, proof or reason.
 func (u UnprovenVote) ToAnonymousVote() authority.Vote {
 	v := authority.Vote{QuestionSeq: u.QuestionSeq}
-	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() || u.Choice.IsAboutCandidate() || u.Choice.IsAboutFinding() {
+	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() || u.Choice.IsAboutCandidate() || u.Choice.IsAboutFinding() || u.Choice == earlypass.Choice {
 		v.Choice = u.Choice
 	}
 	return v

@@ -82,7 +82,7 @@ func (w *Watch) promotableSince() time.Time {
 	if w.AreMetricsLost {
 		return time.Time{}
 	}
-	return w.Stage.PassedAt
+	return cmp.Or(w.Stage.PassedAt, w.passedEarlyAt())
 }
 
 func (w *Watch) stageBakeEndsAt() time.Time {

@@ -25,6 +25,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	view.CallersText = callers.Describe(w.Callers)
 	view.Controls, view.Change = w.Controls, w.Change
 	view.Acceptances = w.accepted.Of(w.Deployment)
+	view.EarlyPass, view.PassedEarlyAt = w.earlyPass, w.passedEarlyAt()
 	if w.RollbackDecision == nil {
 		view.ElsewhereText = w.ElsewhereText
 	}
@@ -75,7 +76,7 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
 		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery, IsWorse: p.IsWorse,
-		HasFailedInShadow: p.hasFailedInShadow(),
+		HasFailedInShadow: p.hasFailedInShadow(), PassedEarlyAt: p.PassedEarlyAt,
 	}
 	if p.LateControl != nil {
 		view.Controls = view.Controls.With(*p.LateControl)
@@ -100,7 +101,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
 	view.GitText, view.AwaitedPullRequest = past.GitText, past.AwaitedPullRequest
-	view.HasFailedInShadow = past.HasFailedInShadow
+	view.HasFailedInShadow, view.PassedEarlyAt = past.HasFailedInShadow, past.PassedEarlyAt
 	view.Acceptances, view.Changes, view.ChangesText = past.Acceptances, past.Changes, past.ChangesText
 	for _, late := range past.Controls {
 		view.Controls = view.Controls.With(late)

@@ -143,6 +143,9 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		DidNotServe: outcome != OutcomePassed && w.failsToServe(), FallbackExecutorName: w.decidedFallback(),
 	}
 	line.IsWorse, line.StartedAt = w.isWorse, w.movedStart()
+	if slices.Contains(outcomesThatKeepEarlyPass, outcome) {
+		line.PassedEarlyAt = w.passedEarlyAt()
+	}
 	line.Release, line.WasHealthyPart = w.Deployment.Release, w.goesBackHealthy()
 	if result := w.RollbackResult; result != nil && result.Status != actions.ResultDone && w.Ruling.Release != nil {
 		line.LiveAfterFailure = result.LiveVersion

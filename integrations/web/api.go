@@ -89,6 +89,7 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 	}
 	mounts.PasswordProtectedHandlers[rollbackPattern] = a.newPageHandler("rollback", a.handlePageRollback)
 	mounts.PasswordProtectedHandlers[falseAlarmPattern] = a.newPageHandler("wrong", a.handlePageFalseAlarm)
+	mounts.PasswordProtectedHandlers[earlyPassPattern] = a.newPageHandler("answer", a.handlePageEarlyPass)
 	for _, pattern := range dashboard.PagePatterns() {
 		mounts.PasswordProtectedHandlers[pattern] = a.newPageHandler("read", a.handleDashboardPage)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -74,7 +75,7 @@ func fetchWatchForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (
 }
 
 func recordAPIVote(ctx context.Context, desk watcher.Desk, r *http.Request, q voteRequest, by authority.IdentityProof) (any, error) {
-	if q.QuestionSeq == 0 && !q.Choice.IsAboutFinding() {
+	if q.QuestionSeq == 0 && !q.Choice.IsAboutFinding() && q.Choice != earlypass.Choice {
 		return nil, fmt.Errorf("%w: question is missing: it is the question's number in the watch", errInvalidRequest)
 	}
 	if err := checkReasonNotTooLong(q.Reason); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -16,6 +17,8 @@ func (a *Auditor) checkOrder(w *watchState, e watcher.Entry) {
 	case order == nil || w == nil, e.NoteTopic == watcher.NoteTopicDamageCleared, e.Kind == watcher.EntryRollbackDecided: // see checkDecision
 	case w.decisionEntry != nil && order.Choice == authority.OrderCancelWatch:
 		a.addFinding(e, "It cancels the watch after the decision in entry %d.", w.decisionEntry.Seq)
+	case order.Choice == earlypass.Choice && w.isDeployerOrAuthor(order.Person):
+		a.addFinding(e, "It accepts %q from %s, who deployed or wrote the version.", order.Choice, order.Person)
 	case w.openQuestionEntry == nil:
 	case w.isDeployerOrAuthor(order.Person):
 		a.addFinding(e, "It accepts %q from %s, who deployed or wrote the version.", order.Choice, order.Person)

@@ -121,6 +121,9 @@ func (r release) checkSoak(passed []standing.Standing, soakByEnvironment map[str
 	found := newMet("%s", standing.Describe(version, passed))
 	for _, s := range passed {
 		needed := soakByEnvironment[s.Lane.Environment]
+		if s.IsEarly {
+			needed = r.findSoakOfPolicies(s.Lane.Environment)
+		}
 		soak, isLive := standing.Soak(r.laneIn(s.Lane.Environment), version, s, r.Now)
 		demand := fmt.Sprintf("%s has passed in %s, and must stay live there for %s", version, s.Lane.Environment, needed)
 		switch left := time.Duration(needed) - soak; {
@@ -131,6 +134,16 @@ func (r release) checkSoak(passed []standing.Standing, soakByEnvironment map[str
 		}
 	}
 	return found
+}
+
+// findSoakOfPolicies returns what an early pass doesn't skip.
+func (r release) findSoakOfPolicies(environment string) (soak rules.Duration) {
+	for _, spec := range r.required.Specs()[1:] { // the first is the plan's
+		if slices.Contains(spec.EnvironmentsBefore(r.Deployment.Environment), environment) {
+			soak = max(soak, spec.SoakDuration)
+		}
+	}
+	return soak
 }
 
 // onlyWarnsOfEnvironments is true for a version that isn't new here, and for rollbacks in environments that nothing names.

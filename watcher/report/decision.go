@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
@@ -83,6 +84,12 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 		return "The watch ended with " + w.Deployment.Version + " still live."
 	case e.Kind == watcher.EntryRollbackVerification, e.NoteTopic == serving.TopicWorse, e.Outcome == watcher.OutcomeCancelled, e.NoteTopic == watcher.NoteTopicVersionKeptByVotes,
 		e.NoteTopic == watcher.NoteTopicQuestionUnanswered, e.NoteTopic == watcher.NoteTopicQuestionUndelivered, e.NoteTopic == watcher.NoteTopicDeployedUnready:
+		return e.Text
+	case e.NoteTopic == earlypass.TopicVoted && e.Order != nil:
+		return withReason(e.Order.Person+" voted to pass it early", e.Order.Reason)
+	case e.NoteTopic == earlypass.TopicPassed && e.Order != nil:
+		return withReason(e.Order.Person+" passed it early", e.Order.Reason)
+	case e.NoteTopic == earlypass.TopicWithdrawn:
 		return e.Text
 	case e.NoteTopic == controlduty.Starts:
 		return "Bakewatch decided to start one instance of " + e.Control.Version + " as a control."

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -28,6 +29,7 @@ var pageBuildersByPattern = map[string]pageBuilder{
 	"GET /watches/{watch}": (*Dashboard).buildWatchPage,
 
 	"GET /watches/{watch}/rollback": (*Dashboard).buildRollbackPage,
+	"GET /watches/{watch}/pass":     (*Dashboard).buildEarlyPassPage,
 	"GET /watches/{watch}/wrong":    (*Dashboard).buildFalseAlarmPage,
 
 	"GET /services":              (*Dashboard).buildServicesPage,
@@ -111,9 +113,9 @@ func New(sources Sources) *Dashboard {
 // PagePatterns lists the pages as patterns of an http.ServeMux.
 func PagePatterns() []string { return slices.Sorted(maps.Keys(pageBuildersByPattern)) }
 
-// ServePage serves a request that matched one of PagePatterns. If it returns an error, it has written nothing.
+// ServePage serves a request that matched one of PagePatterns, or the form of such a page. If it returns an error, it has written nothing.
 func (d *Dashboard) ServePage(w http.ResponseWriter, r *http.Request, viewer Viewer) error {
-	return d.servePageOrChanges(w, r, viewer, pageBuildersByPattern[r.Pattern])
+	return d.servePageOrChanges(w, r, viewer, pageBuildersByPattern[strings.Replace(r.Pattern, "POST ", "GET ", 1)])
 }
 
 // ServeWatchPage is ServePage for the page of a watch, under any path.

@@ -22,7 +22,7 @@ type watchBanner struct {
 	Buttons   []voteButton
 	VoteNotes []string
 
-	HasFalseAlarmButton bool
+	HasFalseAlarmButton, HasPassButton bool
 }
 
 type voteButton struct {

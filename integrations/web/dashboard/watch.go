@@ -49,6 +49,7 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 	w.hasSuccessor = view.Outcome != "" && !slices.ContainsFunc(lanes, func(l watcher.LaneView) bool { return isLastWatchOfIdleLane(l, view.WatchSeq) })
 	content := watchPage{Banner: newWatchBanner(w, r, lanes), Rules: w.Rules(), Timeline: w.buildTimeline(entries), Reasoning: w.listReasoning()}
 	content.Banner.HasFalseAlarmButton = r.viewer.OnlyQuestion == 0 && offersFalseAlarmReport(lanes, view.WatchSeq, d.History.FindRelease(view.WatchSeq))
+	content.Banner.HasPassButton = r.viewer.OnlyQuestion == 0 && offersEarlyPass(view)
 	content.ReportSeq = view.WatchSeq
 	content.LogErrors = d.buildLogErrors(r, view.WatchSeq)
 	if len(entries) > 0 && entries[0].ReopensWatchSeq != 0 {

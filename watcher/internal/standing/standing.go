@@ -22,6 +22,7 @@ type Standing struct {
 	State    versionstate.State
 	WatchSeq uint64    // that led to the state; 0: the lane doesn't remember one
 	PassedAt time.Time // set if it has passed
+	IsEarly  bool      // people have passed it before the end of its bake
 
 	namespace string // only of a namesake
 }
@@ -38,11 +39,11 @@ func Of(l *watcher.Lane, version string) Standing {
 			state, target = versionstate.RolledBack, cmp.Or(target, versionAfter(l, i))
 		}
 		if state == versionstate.Passed && versionname.IsSameCode(p.Version, version) || isAbout(p.Version, target, version) {
-			s = s.then(state, p.WatchSeq, p.ClosedAt)
+			s = s.then(Standing{State: state, WatchSeq: p.WatchSeq, PassedAt: cmp.Or(p.PassedEarlyAt, p.ClosedAt), IsEarly: !p.PassedEarlyAt.IsZero()})
 		}
 	}
 	if w := l.OpenWatch; w != nil && isAbout(w.Deployment.Version, w.RollbackTarget.Version, version) {
-		s = s.then(stateDuring(w), w.Seq, time.Time{})
+		s = s.then(standingDuring(w))
 	}
 	switch {
 	case !s.State.IsRollback() && (l.SuspendedReason != "" || l.Ledger.DamagedEntrySeq != 0):
@@ -54,16 +55,26 @@ func Of(l *watcher.Lane, version string) Standing {
 }
 
 // then adds a later watch of the version.
-func (s Standing) then(state versionstate.State, watch uint64, closedAt time.Time) Standing {
-	switch {
+func (s Standing) then(next Standing) Standing {
+	next.Lane = s.Lane
+	switch state := next.State; {
 	case s.State == versionstate.Passed && state != versionstate.Troubled && !state.IsRollback():
 		return s
 	case state == versionstate.Passed:
-		return Standing{Lane: s.Lane, State: state, WatchSeq: watch, PassedAt: closedAt}
+		return next
 	case s.State.IsRollback() && state != versionstate.FalseAlarm && !state.IsRollback():
 		return s
 	}
-	return Standing{Lane: s.Lane, State: state, WatchSeq: watch}
+	return Standing{Lane: s.Lane, State: next.State, WatchSeq: next.WatchSeq}
+}
+
+func standingDuring(w *watcher.Watch) Standing {
+	if len(w.Plan.EarlyPassGroups) > 0 { // otherwise the view isn't worth building
+		if at := w.ToView(w.Deployment.LaneID()).PassedEarlyAt; !at.IsZero() {
+			return Standing{State: versionstate.Passed, WatchSeq: w.Seq, PassedAt: at, IsEarly: true}
+		}
+	}
+	return Standing{State: stateDuring(w), WatchSeq: w.Seq}
 }
 
 func versionAfter(l *watcher.Lane, pastWatch int) string {
@@ -75,7 +86,7 @@ func versionAfter(l *watcher.Lane, pastWatch int) string {
 
 func stateAfter(p watcher.PastWatch) versionstate.State {
 	switch {
-	case p.Outcome == watcher.OutcomePassed && !p.Record.HasFailedInShadow(p.BreachedRuleName):
+	case p.Outcome == watcher.OutcomePassed && !p.Record.HasFailedInShadow(p.BreachedRuleName), !p.PassedEarlyAt.IsZero():
 		return versionstate.Passed
 	case p.IsFalseAlarm:
 		return versionstate.FalseAlarm

@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 )
 
 // Row describes a topic. It has either To, or one of the four fields after it.
@@ -78,6 +79,11 @@ var rows = map[string]Row{
 	RolledOut:     {IsSilent: true},
 	ConstantLabel: {Level: actions.LevelWarning, To: chat},
 	Queued:        {Level: actions.LevelInfo, To: chat, MustBeUnderstood: true, IsProgress: true},
+
+	// An early pass
+	earlypass.TopicVoted:     {Level: actions.LevelInfo, To: chat},
+	earlypass.TopicPassed:    {Level: actions.LevelInfo, To: chat},
+	earlypass.TopicWithdrawn: {Level: actions.LevelWarning, To: chat},
 
 	// The bake
 	"blind":            {Level: actions.LevelUrgent, To: pageAndChat},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -93,7 +94,7 @@ func (p *Program) castVote(ctx context.Context, desk watcher.Desk, ref watcher.W
 	}
 	if vote.Choice.IsAboutFinding() {
 		vote.Terms.Version, ref.CandidateVersion = ref.CandidateVersion, ""
-	} else if vote.QuestionSeq == 0 {
+	} else if vote.QuestionSeq == 0 && vote.Choice != earlypass.Choice {
 		asked, err := desk.ShowWatch(ctx, ref)
 		if err != nil {
 			return withErrorHint(err, "to see all services: bakewatch list")
@@ -113,6 +114,8 @@ func (p *Program) castVote(ctx context.Context, desk watcher.Desk, ref watcher.W
 	switch {
 	case err != nil && vote.Choice.IsAboutFinding():
 		return p.withRefusalHint(err, "to see the finding: bakewatch show %s", formatWatchRefArguments(ref))
+	case err != nil && vote.Choice == earlypass.Choice:
+		return p.withRefusalHint(err, "for its state: bakewatch show %s", formatWatchRefArguments(ref))
 	case err != nil:
 		return p.withRefusalHint(err, "to see the open question: bakewatch show %s", formatWatchRefArguments(ref))
 	case p.outputFormat == outputFormatJSON:

@@ -21,7 +21,7 @@ type helpGroup struct{ title, names string }
 var commandGroups = []helpGroup{
 	{"Your first day, in this order", "demo try check run announce show"},
 	{"On call", "list explain answer rollback cancel wrong disarm arm tail"},
-	{"For pipelines", "ready evidence override wait"},
+	{"For pipelines", "ready evidence override wait pass"},
 	{"Plans and reports", "init test replay rules report"},
 	{"Running the daemon", "health notify dead journal backup restore key version completion"},
 }

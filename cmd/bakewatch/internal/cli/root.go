@@ -62,7 +62,7 @@ func NewRootCommand(p *Program) *cobra.Command {
 	root.AddCommand(newTryCommand(p), newRunDaemonCommand(p), newDemoCommand(p), newInitPlansCommand(p), newCheckConfigCommand(p), newReplayCommand(p), newJournalCommandWithSubcommands(p), newHealthCommand(p),
 		newNotifyCommandWithSubcommands(p), newDeadCommandWithSubcommands(p), newBackupCommand(p), newRestoreCommand(p))
 	root.AddCommand(newTestPlansCommand(p), newReportEvidenceCommand(p), newAskReadyCommand(p), newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
-	root.AddCommand(newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p),
+	root.AddCommand(newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p), newPassCommand(p),
 		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
 	root.AddCommand(newVersionCommand(p), newManCommand(p))
 	root.InitDefaultCompletionCmd()

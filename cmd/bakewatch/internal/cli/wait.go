@@ -31,7 +31,7 @@ func newWaitForWatchCommand(p *Program) *cobra.Command {
 		Short: "Wait until a watch ends; the exit code is the result",
 		Long: `Wait until a watch ends, and print its progress to stderr every 30s. The exit code is the result:
 
-   0  the version passed, or its stage can be promoted (--stage)
+   0  the version passed, people passed it early, or its stage can be promoted (--stage)
    1  it was rolled back
    2  wrong command line, or no answer from the daemon
    3  there was too little data, or --timeout is over
@@ -81,7 +81,7 @@ func (p *Program) waitAndPrintWatchResult(ctx context.Context, w waitOptions) er
 	defer waiter.closeConnection()
 	view, err := waiter.pollUntilDone(end)
 	switch {
-	case err == nil && w.isStagePassed(view):
+	case err == nil && w.mayGoOn(view):
 		return p.printWaitResultAndReturnExitError(view, 0)
 	case err == nil && view.Outcome == "":
 		return p.printWaitResultAndReturnExitError(view, exitCodeWaitingForPeople)
@@ -99,9 +99,11 @@ func (p *Program) waitAndPrintWatchResult(ctx context.Context, w waitOptions) er
 	return &exitError{exitCode: exitCodeUsage, err: fmt.Errorf("wait for %s: %w", w.watchRef.NumberEventIDOrService, err), hint: hint}
 }
 
-// isStagePassed reports whether the stage of --stage can be promoted.
-func (w waitOptions) isStagePassed(view watcher.WatchView) bool {
-	return w.stageName != "" && view.Outcome == "" && view.PromotionAdviceFor("", w.stageName).Verdict == watcher.PromotionVerdictPromote
+// mayGoOn reports whether the stage of --stage can be promoted, or people have passed the version early.
+func (w waitOptions) mayGoOn(view watcher.WatchView) bool {
+	waitsForStage := w.stageName != "" && view.Outcome == ""
+	mayBePromoted := waitsForStage || !view.PassedEarlyAt.IsZero()
+	return mayBePromoted && view.PromotionAdviceFor("", w.stageName).Verdict == watcher.PromotionVerdictPromote
 }
 
 // printWaitResultAndReturnExitError prints the state of the watch, and returns the exit code as an error.
@@ -185,7 +187,7 @@ func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, err
 }
 
 func (w *watchWaiter) isDone() bool {
-	return w.lastWatchView.Outcome != "" || w.isStagePassed(w.lastWatchView) || w.endsWhenPeopleAreAsked && isWaitingForPeople(w.lastWatchView)
+	return w.lastWatchView.Outcome != "" || w.mayGoOn(w.lastWatchView) || w.endsWhenPeopleAreAsked && isWaitingForPeople(w.lastWatchView)
 }
 
 func isWaitingForPeople(view watcher.WatchView) bool {

@@ -47,6 +47,7 @@ func (s watchSummarizer) summarizeWatch() watchSummary {
 	s.addAlternative(&summary)
 	s.addRelease(&summary)
 	s.addAcceptances(&summary)
+	summary.details = append(summary.details, s.EarlyPass.Describe(s.Version), s.QueuedText)
 	summary.details = append(summary.details, s.describeAgeOfFigures())
 	summary.details = append(summary.details, s.RulingOrEmpty().RollbackTarget.Remark, s.OwnSignsText, s.CallersText, s.GitText, s.Hold.String())
 	if s.Stage == nil || s.Stage.HoldReason == "" { // which says so too

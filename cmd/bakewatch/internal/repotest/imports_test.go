@@ -73,7 +73,7 @@ const picturePackage = "internal/judge/picture"
 var purePackages = []string{
 	"rules/...",
 	"actions/authority", "internal/control/...", "internal/pace", "watcher/internal/controlduty",
-	"internal/paging", "internal/partial", "internal/phrase", "internal/versionname", "internal/deployed", "internal/commitstatus", "cmd/internal/statuses",
+	"internal/paging", "internal/earlypass", "internal/partial", "internal/phrase", "internal/versionname", "internal/deployed", "internal/commitstatus", "cmd/internal/statuses",
 	"internal/ceiling", "internal/logpattern", "internal/logselector", "watcher/internal/acceptance", "watcher/internal/attention",
 	"internal/evaluate", "internal/judge/...", "internal/login", "internal/planlinks", "internal/planorigin", "internal/rename", "internal/disarm", "internal/printable", "internal/proposal", "internal/release/...", "internal/versionstate", "internal/pastcache", "internal/week", "internal/releasetable",
 	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo", "watcher/internal/target", "watcher/internal/topic", "watcher/internal/history",

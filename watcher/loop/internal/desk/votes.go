@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
@@ -25,6 +26,9 @@ func (d *Desk) RecordVote(ctx context.Context, ref watcher.WatchRef, vote author
 		return d.recordAcceptanceVote(ctx, ref, vote)
 	}
 	vote.Terms = ceiling.Terms{}
+	if vote.Choice == earlypass.Choice {
+		return d.recordPassVote(ctx, ref, vote)
+	}
 	if c, err := d.findCandidateOfVote(ref, vote); err != nil {
 		return watcher.WatchView{}, err
 	} else if c != nil {
@@ -114,7 +118,7 @@ func (d *Desk) RecordUnprovenVote(ctx context.Context, ref watcher.WatchRef, ans
 
 // recordRefusedVote records a vote that doesn't count, and why.
 func (d *Desk) recordRefusedVote(ctx context.Context, ref watcher.WatchRef, vote authority.Vote, why error) error {
-	if vote.Choice.IsOrder() {
+	if vote.Choice.IsOrder() || vote.Choice == earlypass.Choice {
 		return d.recordRefusedOrder(ctx, ref, vote, why)
 	}
 	c, err := d.findCandidateOfVote(ref, vote)

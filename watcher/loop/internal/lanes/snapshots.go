@@ -77,6 +77,9 @@ func (l *Snapshot) WatchView(disarmedReason string) watcher.WatchView {
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}
+	if view.LaneSuspendedReason != "" {
+		view.PassedEarlyAt = time.Time{}
+	}
 	view = view.WithEvaluations(l.evaluationsOfOpenWatch())
 	view.GitText, view.AwaitedPullRequest = l.Ledger.DescribeProposal(view.WatchSeq)
 	if next := l.Ledger.Queue.FindNext(); next.EventID != "" {
