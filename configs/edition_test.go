@@ -22,6 +22,7 @@ const edition2026, edition2027 = "edition = '2026'\n", "edition = '2027'\n"
 var formerDefaults = map[string]string{
 	"pace": `"patient"`, "merge_rules": "false", "max_decides": "false", "new_only": "false", "ask_without_old_scan": "false", "guard_ready": "false",
 	"page_on_harm": "false", "page_once": "false", "messages": `"all"`, "alert_on_rollback": "false", "name_by_severity": "false", "keep_outage_critical": "false",
+	"wait_for_instances": "false", "watch_from_start": "false",
 }
 
 // editionFiles has a place for the key of each row.
@@ -38,7 +39,8 @@ func (f editionFiles) load(t *testing.T, edition string) string {
 	folder := t.TempDir()
 	writeFiles(t, folder, map[string]string{
 		"bakewatch.toml": edition + minimalDaemonTOML + "[http]\n" + f["http"] + "[channel.a]\nuse = 'chat'\n" + f["chat without threads"] +
-			"[channel.b]\nuse = 'pagerduty'\n" + f["pagerduty"] + "[channel.c]\nuse = 'alertmanager'\n" + f["alertmanager"],
+			"[channel.b]\nuse = 'pagerduty'\n" + f["pagerduty"] + "[channel.c]\nuse = 'alertmanager'\n" + f["alertmanager"] +
+			"[events.ci]\nsubject = 'ci.>'\n" + f["events"],
 		"plans/a.toml": planHeaderTOML + f[""] + "preset = 'prometheus-http'\n" + versionSelectSectionTOML + notifySectionTOML +
 			"[[rule]]\nkind = 'error-rate'\nmax = '2%'\n[[rule]]\nkind = 'security-scan'\n" + f["security-scan"],
 	})
@@ -56,7 +58,8 @@ func (f editionFiles) load(t *testing.T, edition string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("%s %+v %s %+v %+v", stored, d.HTTP, cmp.Or(filterOf(d.Channels["a"]), paging.All), d.Channels["b"].Options, d.Channels["c"].Options)
+	return fmt.Sprintf("%s %+v %s %+v %+v %v", stored, d.HTTP, cmp.Or(filterOf(d.Channels["a"]), paging.All), d.Channels["b"].Options, d.Channels["c"].Options,
+		d.Events.Sources[0].WatchesFromStart)
 }
 
 // The real options are above this package. Those of the command's tests have the real keys.

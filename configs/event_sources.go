@@ -44,6 +44,7 @@ var (
 func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 	d.Events = ShippedEventCatalog()
 	tables, edition := root.TablesByName("events"), editionOf(root)
+	d.Events.WatchesFromStart = edition.defaultsIn(inSource)["watch_from_start"] == true
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		t, source := tables[name], &eventsource.Source{Name: name}
 		if !sourceNamePattern.MatchString(name) {

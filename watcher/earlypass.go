@@ -30,7 +30,7 @@ func countPassVote(l Lane, in LaneInput) (earlypass.Pass, error) {
 		return earlypass.Pass{}, errors.New("its watch has ended")
 	}
 	people, _ := in.OnCall.onCallOrPlanPeopleByGroup(*w.Plan, w.barredVoters())
-	pass, err := w.earlyPass.Count(in.Acceptance.Vote, earlypass.Ballot{Plan: w.Plan, PeopleByGroup: people, Deployment: w.Deployment})
+	pass, err := earlypass.Count(w.earlyPass, in.Acceptance.Vote, earlypass.Ballot{Plan: w.Plan, PeopleByGroup: people, Deployment: w.Deployment})
 	if err != nil {
 		return pass, err
 	}

@@ -143,8 +143,8 @@ func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time)
 		text := fmt.Sprintf("No rollout has replaced the instances within %s. %s may need none, so Bakewatch counts from its event.", rollOut, version)
 		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Unclear, RolledOutAt: now}, text), true
 	case arrival == history.Awaited && isTimeUp && !w.HasRolloutFailed() && w.Question == nil:
-		text := fmt.Sprintf("%s hasn't appeared %s after its event. %s It can't pass until it does. Check the rollout, or end the watch: bakewatch cancel %d",
-			version, rollOut, describeWhatServes(seen), w.Seq)
+		text := fmt.Sprintf("%s hasn't appeared %s after its event. %s Bakewatch waits for it for up to %s in all, and won't roll back meanwhile. Check the rollout, or end the watch: bakewatch cancel %d",
+			version, rollOut, describeWhatServes(seen), rolloutsToGiveUp*rollOut, w.Seq)
 		return newNoteAboutStart(topic.NeverAppeared, history.Start{Arrival: history.Overdue}, text), true
 	}
 	return Entry{}, false

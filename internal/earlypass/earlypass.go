@@ -38,7 +38,7 @@ type Ballot struct {
 }
 
 // Count returns the pass after a vote, or why the vote doesn't count. As with a vote to keep, it takes a second person if the deployer is unknown.
-func (p Pass) Count(v authority.Vote, on Ballot) (Pass, error) {
+func Count(p Pass, v authority.Vote, on Ballot) (Pass, error) {
 	q, groups := on.newQuestion(), on.Plan.EarlyPassGroups
 	switch refusal := q.CheckMayKeepVersion(v.Person); {
 	case len(groups) == 0:

@@ -65,6 +65,8 @@ type Catalog struct {
 	Statuses StatusWords
 	// ClusterSources aren't among the Sources, so that no message can speak for them.
 	ClusterSources []*Source
+	// WatchesFromStart is the setting for events that come through none of the Sources.
+	WatchesFromStart bool
 }
 
 // SourceByName returns the source, or nil.

@@ -33,7 +33,7 @@ const (
 const replicaSetsExpr = `topk(%d, max by (namespace, replicaset) (kube_replicaset_created%[2]s unless on (namespace, replicaset) kube_replicaset_spec_replicas%[2]s == 0))`
 
 // FindDeployments returns the changes of the service's version, and sentences about those that it may have overlooked.
-// Without versions it reads ReplicaSets, and without those restarts.
+// Without versions it reads ReplicaSets, and without those restarts. So it does if the label never changes.
 func (s Search) FindDeployments(ctx context.Context) (found []Deployment, notes []string) {
 	t := timeline{search: s}
 	var queries []rules.Query
@@ -51,8 +51,16 @@ func (s Search) FindDeployments(ctx context.Context) (found []Deployment, notes 
 		}
 		t.addInstant(at, results[0], requests.Samples)
 	})
-	if query, ok := newRestartQuery(s.Plan, s.Environment); ok && t.lacksReplicaSets() && !s.UsesReplicaSets && len(s.Plan.SeriesSelection.SlotMatchers) == 0 {
-		return s.findRestarts(ctx, query)
+	query, seesRestarts := newRestartQuery(s.Plan, s.Environment)
+	switch {
+	case !seesRestarts, s.UsesReplicaSets, len(s.Plan.SeriesSelection.SlotMatchers) > 0:
+	case t.lacksReplicaSets():
+		found, notes = s.findRestarts(ctx, query)
+		return found, append(notes, restartsNote)
+	case t.hasOneLabel():
+		if found, notes = s.findRestarts(ctx, query); len(found) > 0 {
+			return found, append(notes, fmt.Sprintf(constantLabelNote, t.label, t.spans[0].version))
+		}
 	}
 	return t.listDeployments(), append(t.describeGaps(), t.describeSmallVersions()...)
 }

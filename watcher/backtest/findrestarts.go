@@ -13,6 +13,9 @@ const restartSearchStep = 5 * time.Minute
 const restartsNote = "No label names the version, so a restart of all instances counts as a deployment, and your rollbacks can't be seen. " +
 	`Add a label to the metrics, and set select.version = "version" in the plan.`
 
+const constantLabelNote = "The label %s stayed at %s, so a restart of all instances counts as a deployment, and your rollbacks can't be seen. " +
+	"Put the deployed version or commit into that label."
+
 // findRestarts names each version after its time.
 func (s Search) findRestarts(ctx context.Context, query rules.Query) (found []Deployment, notes []string) {
 	// The last instant is the period's end, so that the latest release is found too.
@@ -31,7 +34,7 @@ func (s Search) findRestarts(ctx context.Context, query rules.Query) (found []De
 		}
 		found, previous = append(found, d), next
 	}
-	return found, append(t.describeGaps(), restartsNote)
+	return found, t.describeGaps()
 }
 
 // readRestarts returns the rollouts, and a timeline that has only gaps.

@@ -27,9 +27,10 @@ func Pretend(ctx context.Context, c Config, lane rules.LaneID, actual []Deployme
 	}
 	bake := max(time.Minute, time.Duration(plans[own].BakeDuration))
 	moments := chooseMoments(findQuietMoments(lane, actual, c.Period, bake), count)
+	isFromRestarts := slices.ContainsFunc(actual, func(d Deployment) bool { return d.isFromRestarts && d.Event.LaneID() == lane })
 	for i, d := range moments {
 		one := Config{Simulation: c.Simulation, Period: rules.TimeRange{From: d.OccurredAt, To: watchEnd(d.OccurredAt, bake)}}
-		if one.Simulation.Plans = slices.Clone(plans); d.Version == unknownVersion {
+		if one.Simulation.Plans = slices.Clone(plans); d.Version == unknownVersion || isFromRestarts {
 			s := &one.Simulation.Plans[own].SeriesSelection
 			s.VersionLabel, s.VersionJoin, s.SlotMatchers = "", nil, nil
 		}

@@ -242,6 +242,10 @@ func (t *timeline) newDeployment(s, previous *versionSpan, at time.Time) Deploym
 	}}
 }
 
+func (t *timeline) hasOneLabel() bool {
+	return !t.isOfReplicaSets && len(t.versions) == 1 && len(t.spans) > 0
+}
+
 func (t *timeline) lacksReplicaSets() bool {
 	return t.isOfReplicaSets && len(t.gaps) == 1 && len(t.spans) == 0 && t.gaps[0].reason == noSeriesReason
 }

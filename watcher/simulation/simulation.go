@@ -165,17 +165,22 @@ func (s *Simulation) answerLate(ctx context.Context, id rules.LaneID, vote autho
 	return err
 }
 
-// Accept gives the answer accept or unaccept about the lane's open watch, or else its last one. It returns a refusal.
+// Accept gives the answer accept, unaccept or pass about the lane's open watch, or else its last one. It returns a refusal.
 func (s *Simulation) Accept(ctx context.Context, id rules.LaneID, vote authority.Vote) error {
 	vote.Proof, vote.At = authority.NewClaimedLocalNameProof(vote.Person), s.Now()
 	l, in := s.Lane(id), watcher.LaneInput{Now: s.Now(), Acceptance: &watcher.AcceptanceVote{Vote: vote}}
 	if past := l.Ledger.PastWatches; l.OpenWatch == nil && len(past) > 0 {
 		in.Acceptance.Ended = new(watcher.CompleteEndedWatchView(past[len(past)-1].ToView(id), s.lastClosed[id]))
 	}
+	in.LastEvaluations = s.Evaluations(id)
 	if err := watcher.CheckAcceptanceVote(l, in); err != nil {
 		return err
 	}
-	return s.Apply(ctx, id, in)
+	err := s.Apply(ctx, id, in)
+	if err == nil && s.Lane(id).LastEntrySeq == l.LastEntrySeq { // the loop knows more about what serves
+		return watcher.ErrRefused
+	}
+	return err
 }
 
 // SkipTo only moves the clock ahead. Rules catch up at the next stop, which is much faster than stopping each time.

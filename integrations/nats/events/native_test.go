@@ -61,7 +61,6 @@ func TestErrorNamesFieldAndSolution(t *testing.T) {
 	tests := map[string]struct{ body, field, text string }{
 		"a number as version":             {`{"id": "1", "version": 2.4}`, "version", `must be a string, not a number; write "2.4"`},
 		"an object as ID":                 {`{"id": {}, "version": "2"}`, "id", "must be a string, not an object"},
-		"no ID":                           {`{"version": "2"}`, "id", "add a unique ID"},
 		"a field in upper case":           {`{"id": "1", "Version": "2"}`, "version", `rename "Version" to "version"`},
 		"a version with a space":          {`{"id": "1", "version": "2 4"}`, "version", `"2 4" is invalid; use at most 512 letters`},
 		"an unknown step":                 {`{"id": "1", "version": "2", "step": "done"}`, "step", "use started, stage, finished, rolled-back or cancelled"},

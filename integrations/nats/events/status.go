@@ -53,7 +53,7 @@ func (t *translation) decideStep() (failure string, err error) {
 
 // isStart reports whether the tool has begun to deploy, and the source wants to know. A source's own status decides alone.
 func (t *translation) isStart() bool {
-	if !t.source.WatchesFromStart || t.reading.Started == "" || t.source.Status != "" {
+	if !t.watchesFromStart || t.reading.Started == "" || t.source.Status != "" {
 		return false
 	}
 	isStart, err := eventsource.Expression{Key: "when", Text: t.reading.Started}.Evaluate(t.input())

@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/internal/pace"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 // editionChanges are what check --edition prints. They come from loading the same files twice.
@@ -79,6 +80,9 @@ func (e *editionChanges) addFiles(daemon *configs.DaemonConfig, plans []rules.Pl
 	for _, name := range slices.Sorted(maps.Keys(daemon.Channels)) {
 		e.addChannel(name, daemon.Channels[name], moved.Channels[name])
 	}
+	if moved.Events.WatchesFromStart && !daemon.Events.WatchesFromStart && slices.ContainsFunc(daemon.Events.Sources, mayTellOfJobs) {
+		addChange(&e.More, "", "A deployment job of GitLab or GitHub is watched from its start, and also if it fails (watch_from_start).")
+	}
 	if daemon.DerivesPlans("") {
 		addChange(&e.More, "", "The plans of [workloads] change in the same ways. They aren't listed, because they come from the cluster.")
 	}
@@ -116,6 +120,10 @@ func (e *editionChanges) addChannel(name string, was, now configs.ChannelOrExecu
 			addChange(&e.Pages, "", "Channel %s gets a critical alert while a major outage is rolled back (keep_outage_critical).", name)
 		}
 	}
+}
+
+func mayTellOfJobs(s *eventsource.Source) bool {
+	return !s.WatchesFromStart && slices.Contains([]string{"", "github", "gitlab"}, s.Use)
 }
 
 func hasSecretForEvents(d *configs.DaemonConfig) bool {

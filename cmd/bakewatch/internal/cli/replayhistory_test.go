@@ -46,12 +46,17 @@ var shopVersions = []pastVersion{
 
 func writePastMetrics(t testing.TB, file string, versions []pastVersion) {
 	var text bytes.Buffer
-	for pod, v := range versions {
+	pod, counted := 0, map[int]float64{}
+	for i, v := range versions {
+		if i > 0 && (versions[i-1].name != v.name || versions[i-1].to != v.from) { // otherwise its process runs on
+			pod, counted = i, map[int]float64{}
+		}
 		for code, share := range map[int]float64{200: 1 - v.errorShare, 500: v.errorShare} {
 			for minute := v.from; minute < v.to; minute++ {
 				fmt.Fprintf(&text, "http_requests_total{job=\"shop\",instance=\"pod-%d\",version=%q,code=\"%d\"} %g %d\n",
-					pod, v.name, code, math.Round(600*share*float64(minute-v.from+1)), pastStart.Add(time.Duration(minute)*time.Minute-10*time.Second).Unix())
+					pod, v.name, code, math.Round(counted[code]+600*share*float64(minute-v.from+1)), pastStart.Add(time.Duration(minute)*time.Minute-10*time.Second).Unix())
 			}
+			counted[code] += 600 * share * float64(v.to-v.from)
 		}
 	}
 	if err := os.WriteFile(file, text.Bytes(), 0o600); err != nil {

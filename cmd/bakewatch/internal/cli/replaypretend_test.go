@@ -21,3 +21,11 @@ func TestPretendedDeploymentIsBlamedForTroubleThatNoReleaseCaused(t *testing.T) 
 		})
 	}
 }
+
+func TestReplayGoesByReplacedInstancesIfTheLabelNeverChanges(t *testing.T) {
+	skipSlowReplay(t)
+	r := newReplayTest(t, "http://127.0.0.1:9")
+	writePastMetrics(t, r.metricsFile, []pastVersion{{"0.1.0", 0, 120, 0.002}, {"0.1.0", 121, 400, 0.002}, {"0.1.0", 401, 470, 0.2}})
+	r.replayFile("--pretend", "2", "--enforce")
+	r.expectStdoutContains("The label version stayed at 0.1.0", "20% of requests fail", "false=1 healthy=1 unclear=0", "shop: 0 of 2 blamed, 0 paged")
+}

@@ -37,8 +37,8 @@ var floors = []struct {
 	{"evaluating", []string{"internal/evaluate", "internal/week/weekcache"}},
 	{"configuration", []string{"configs/..."}},
 	{"actions", []string{"actions/..."}},
-	// Commands and the loop both use these two, so they can't be below watcher/internal.
-	{"the watcher", []string{"watcher/...", "internal/control/permit", "internal/releasetable"}},
+	// Commands and the loop both use the last ones, so they can't be below watcher/internal.
+	{"the watcher", []string{"watcher/...", "internal/earlypass", "internal/control/permit", "internal/releasetable"}},
 	{"integrations", []string{"integrations/..."}},
 	{"programs", []string{"cmd/...", "tools/...", "docs/..."}},
 }

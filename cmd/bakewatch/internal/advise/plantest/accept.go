@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 )
 
 // parseAcceptance reads "ana accept rule=latency route=/pay up_to=400ms refused". All after the answer is optional.
@@ -14,6 +15,9 @@ func parseAcceptance(p *scriptParser, args []string) (stepFunc, error) {
 		return nil, err
 	}
 	vote, expectsRefusal := authority.Vote{Person: person, Choice: authority.VoteChoice(args[1])}, false
+	if vote.Choice == earlypass.Choice {
+		vote.Reason = "a test"
+	}
 	fields := map[string]*string{"rule": &vote.Terms.Rule, "route": &vote.Terms.Route, "up_to": &vote.Terms.UpTo, "version": &vote.Terms.Version}
 	for _, arg := range args[2:] {
 		if arg == "refused" {

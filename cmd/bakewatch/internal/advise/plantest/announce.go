@@ -23,13 +23,23 @@ func parseAnnounceCommand(_ *scriptParser, args []string) (stepFunc, error) {
 		if w := r.simulation.Lane(d.LaneID()).OpenWatch; w != nil && w.Deployment.Version == d.Version && !d.ShouldWatchAgain {
 			d.EventID = w.Deployment.EventID // the steps of one deployment
 		}
+		d.EventID = cmp.Or(r.findQueuedID(d), d.EventID)
 		r.currentLane, r.messages = d.LaneID(), nil
 		err = r.simulation.Announce(r.ctx, d)
-		if w := r.currentWatch(); w != nil && w.version != d.Version && d.Step != rules.DeploymentRolledBackToVersion {
+		if w := r.currentWatch(); w != nil && w.version != d.Version && d.Step != rules.DeploymentRolledBackToVersion && r.findQueuedID(d) == "" {
 			r.currentLane = rules.LaneID{} // or expectations would be about the watch of an earlier version
 		}
 		return err
 	}, err
+}
+
+// findQueuedID returns that of an event about the version that waits for its instances, or "".
+func (r *testRun) findQueuedID(d rules.Deployment) string {
+	queued := r.simulation.Lane(d.LaneID()).Ledger.Queue.Events
+	if i := slices.IndexFunc(queued, func(e rules.Deployment) bool { return e.Version == d.Version }); i >= 0 {
+		return queued[i].EventID
+	}
+	return ""
 }
 
 func parsePassedCommand(_ *scriptParser, args []string) (stepFunc, error) {

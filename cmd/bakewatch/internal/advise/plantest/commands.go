@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -102,6 +103,9 @@ func parseAdvanceCommand(_ *scriptParser, args []string) (stepFunc, error) {
 
 func parseAnswerCommand(p *scriptParser, args []string) (stepFunc, error) {
 	if len(args) >= 2 && authority.VoteChoice(args[1]).IsAboutFinding() {
+		return parseAcceptance(p, args)
+	}
+	if len(args) >= 2 && authority.VoteChoice(args[1]) == earlypass.Choice {
 		return parseAcceptance(p, args)
 	}
 	expectsRefusal := len(args) == 3 && args[2] == "refused"

@@ -124,7 +124,10 @@ func renderRemarks(service survey.Service) string {
 	}
 	if len(c.VersionSources) == 0 {
 		text.WriteString("# For a first rollback, " + wayBackAdvice + ".\n")
-	} else if !c.VersionSources[0].HasChanged {
+	} else if v := c.VersionSources[0]; v.HasOutlivedInstances {
+		fmt.Fprintf(&text, "# %s stayed at %s while all instances were replaced. If it stays so, a deployment is compared with the time before it.\n", v.Label, v.LiveVersions[0])
+		text.WriteString("# Put the deployed version or commit into it. Until then, " + wayBackAdvice + ".\n")
+	} else if !v.HasChanged {
 		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
 	}
 	if c.Preset.HistogramSelector != "" && !c.HasHistogram {
@@ -197,6 +200,9 @@ func describeTraffic(c *survey.Candidate) string {
 func describeVersionSource(c *survey.Candidate) string {
 	if len(c.VersionSources) == 0 {
 		return "no versions"
+	}
+	if v := c.VersionSources[0]; v.HasOutlivedInstances {
+		return v.Label + " stayed at " + v.LiveVersions[0] + " while instances were replaced"
 	}
 	if join := c.VersionSources[0].Join; join != nil {
 		return "versions in " + join.MetricName

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"strings"
 	"context"
 	"fmt"
 	"maps"
@@ -40,7 +41,8 @@ func (j joinConvention) listLabels(c *Candidate, metric string, series []map[str
 		return j.AnyLabel.MatchString(label) && !splitWords(label).has(shapes.Words.OtherVersions) && !isOfTarget
 	})
 	slices.SortStableFunc(names, func(a, b string) int { return len(a) - len(b) }) // the plainest first
-	return names
+	isVersion := func(label string) bool { return strings.HasSuffix(label, "version") }
+	return append(filter(names, isVersion), slices.DeleteFunc(names, isVersion)...)
 }
 
 // maxSeriesPerInfo is enough to see that a metric lists several versions, such as those of libraries.

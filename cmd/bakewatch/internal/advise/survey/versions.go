@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"fmt"
 	"context"
 	"regexp"
 	"slices"
@@ -18,6 +19,8 @@ type VersionSource struct {
 	LiveVersions []string
 	// HasChanged means that it had another value within two weeks.
 	HasChanged bool
+	// HasOutlivedInstances means that it had no other value, although all instances were replaced. Only the first source has it.
+	HasOutlivedInstances bool
 }
 
 // fitsSeries reports whether the source can tell the version of a series with these labels.
@@ -70,6 +73,21 @@ func (p presetSurvey) findVersionSources(ctx context.Context, candidates []*Cand
 		c.VersionSources = slices.Concat(
 			filter(c.VersionSources, func(v VersionSource) bool { return v.HasChanged }),
 			filter(c.VersionSources, func(v VersionSource) bool { return !v.HasChanged }))
+	}
+	p.findConstantLabels(ctx, candidates)
+}
+
+// findConstantLabels compares today's instances with those of the oldest instant that has any.
+func (p presetSurvey) findConstantLabels(ctx context.Context, candidates []*Candidate) {
+	for n, ago := range lookbacks[1:] {
+		suspects := filter(candidates, func(c *Candidate) bool {
+			isOldest := len(c.examples[n+1]) > 0 && !slices.ContainsFunc(c.examples[n+2:], func(e []map[string]string) bool { return len(e) > 0 })
+			return isOldest && len(c.VersionSources) > 0 && !c.VersionSources[0].HasChanged && !p.preset.IsShared
+		})
+		p.queryEachCandidate(ctx, p.Now, suspects, func(b batch) string {
+			return fmt.Sprintf("group by (%s) (%s) unless group by (%[1]s) (%[2]s and on (%s) %[2]s offset %[4]s)",
+				b.groupingWith(), b.narrow(p.requests), b.groupingWith(conventions.ProcessLabels...), rules.Duration(ago))
+		}, func(c *Candidate, _ []rules.Sample) { c.VersionSources[0].HasOutlivedInstances = true })
 	}
 }
 

@@ -1,0 +1,93 @@
+package plantest_test
+
+import "testing"
+
+const waitsForInstances = "wait_for_instances = true\n"
+
+// replacedAt is two instances of 1.0 that make way for two of 1.1.
+func replacedAt(minute float64, mishaps ...mishap) []process {
+	return relabelled(minute, "1.0", "1.1", mishaps...)
+}
+
+func relabelled(minute float64, before, after string, mishaps ...mishap) []process {
+	return []process{runs(before, longAgo, minute), runs(before, longAgo, minute), runs(after, minute, never, mishaps...), runs(after, minute, never, mishaps...)}
+}
+
+func TestAnEarlyEventWaitsForItsInstances(t *testing.T) {
+	runTimelines(t, map[string]timeline{
+		"healthy": {
+			replacedAt(5), waitsForInstances,
+			"advance 4m\nexpect message \"hasn't appeared yet\" to=chat\nadvance 10m\nexpect outcome open\nadvance 4m\nexpect outcome passed\nexpect pages 0",
+		},
+		"broken": {replacedAt(5, failingBy(0.3)), waitsForInstances, "advance 5m\nexpect pages 0\nadvance 4m\nexpect rollback 1.0"},
+		"an hour early": {
+			replacedAt(60), waitsForInstances,
+			"advance 29m\nexpect pages 0\nadvance 2m\nexpect pages 1\nexpect no message \"Roll back\"\nadvance 42m\nexpect outcome passed\nexpect no rollback",
+		},
+		"it never comes": {
+			[]process{runs("1.0", longAgo, never)}, waitsForInstances + "roll_out = '10m'\n",
+			"advance 29m\nexpect outcome open\nexpect pages 1\nadvance 3m\nexpect outcome cancelled\nexpect no rollback",
+		},
+		"autoscaling comes between": {
+			append(replacedAt(12), runs("1.0", 2, 12)), waitsForInstances, "advance 21m\nexpect outcome open\nadvance 4m\nexpect outcome passed\nexpect pages 0",
+		},
+		"the old instances fail meanwhile": {
+			[]process{runs("1.0", longAgo, 12, failingBy(0.3).during(2, 12)), runs("1.1", 12, never)}, waitsForInstances, "advance 26m\nexpect outcome passed\nexpect no rollback",
+		},
+		"without the key, the page offers no rollback": {
+			replacedAt(8), "", "advance 6m\nexpect message \"1.0 still serves\" to=pager\nexpect no message \"Roll back to\"\nexpect no message \"roll back to\"",
+		},
+		"a change of settings waits for no instance": {
+			replacedAt(0), waitsForInstances, "advance 12m\nexpect outcome passed\nannounce 1.1+config.7 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect pages 0",
+		},
+	})
+}
+
+func TestALateEventCountsFromTheRollout(t *testing.T) {
+	runTimelines(t, map[string]timeline{
+		"all requests fail": {replacedAt(-4, failingBy(1)), "", "advance 2m\nexpect rollback 1.0"},
+		"a tenth fails":     {replacedAt(-14, failingBy(0.1)), "", "advance 2m\nexpect rollback 1.0"},
+		"no bake ends sooner": {
+			replacedAt(-8), "", "advance 9m\nexpect outcome open\nexpect message \"before its event\"\nadvance 2m\nexpect outcome passed\nexpect pages 0",
+		},
+		"the old instances had the trouble": {
+			[]process{runs("1.0", longAgo, -5, failingBy(0.3).during(-12, never)), runs("1.1", -5, never)}, "", "advance 12m\nexpect outcome passed\nexpect no rollback",
+		},
+	})
+}
+
+func TestAnAnnouncedVersionEndsNoWatchBeforeItAppears(t *testing.T) {
+	const next = "advance 2m\nannounce 1.2 by=eve service=shop"
+	breaksLater := replacedAt(0, failingBy(0.3).during(4, never))
+	runTimelines(t, map[string]timeline{
+		"the one that serves breaks": {breaksLater, waitsForInstances, next + "\nadvance 14m\nexpect message \"1.1\" topic=decided"},
+		"a job fails before any change": {
+			replacedAt(0), waitsForInstances, next + " step=started\nadvance 1m\nannounce 1.2 service=shop step=failed\nadvance 10m\nexpect outcome passed\nexpect pages 0\nexpect no rollback",
+		},
+		"a job fails halfway": {
+			append(replacedAt(0), runs("1.2", 3, never, failingBy(1))), waitsForInstances,
+			next + " step=started\nadvance 2m\nannounce 1.2 service=shop step=failed\nadvance 6m\nexpect message \"1.2\" topic=decided",
+		},
+		"two come before the first arrives": {
+			[]process{runs("1.0", longAgo, 5), runs("1.1", 5, 9), runs("1.2", 9, never, failingBy(0.3))}, waitsForInstances,
+			next + "\nadvance 7m\nexpect pages 0\nadvance 5m\nexpect message \"1.2\" topic=decided",
+		},
+		"the first never arrives": {
+			relabelled(6, "1.0", "1.2", failingBy(0.3)), waitsForInstances, next + "\nadvance 4m\nexpect pages 0\nadvance 5m\nexpect rollback 1.0",
+		},
+	})
+}
+
+func TestAConstantLabelIsNoticed(t *testing.T) {
+	runTimelines(t, map[string]timeline{
+		"healthy": {relabelled(0, "0.1.0", "0.1.0"), "", "advance 12m\nexpect outcome passed\nexpect pages 0\nexpect message \"stays at 0.1.0\" to=chat"},
+		"broken":  {relabelled(0, "0.1.0", "0.1.0", failingBy(0.3)), "", "advance 6m\nexpect rollback 1.0"},
+		"it is said once": {
+			[]process{runs("0.1.0", longAgo, 0), runs("0.1.0", 0, 20), runs("0.1.0", 20, never)}, "",
+			"advance 20m\nannounce 1.2 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect no message \"put the deployed version\"",
+		},
+		"a restart with the last release's label is no deployment": {
+			relabelled(0, "1.0", "1.0"), waitsForInstances, "advance 25m\nexpect outcome open\nexpect no message \"stays at\"",
+		},
+	})
+}
