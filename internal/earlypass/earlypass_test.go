@@ -29,9 +29,12 @@ func newVote(person, reason string) authority.Vote {
 
 func TestOnePersonOfAnyGroupPassesWhoNeitherDeployedNorWrote(t *testing.T) {
 	for _, c := range []struct{ person, reason, refusal string }{
-		{"ana", "fix", ""}, {"ben", "fix", ""},
-		{"eve", "fix", "deploys or wrote"}, {"wes", "fix", "deploys or wrote"},
-		{"rui", "fix", "ask someone in oncall or leads"}, {"ci", "fix", "ask someone"},
+		{"ana", "fix", ""},
+		{"ben", "fix", ""},
+		{"eve", "fix", "deploys or wrote"},
+		{"wes", "fix", "deploys or wrote"},
+		{"rui", "fix", "ask someone in oncall or leads"},
+		{"ci", "fix", "ask someone"},
 		{"ana", " ", "needs a reason"},
 	} {
 		pass, err := earlypass.Count(earlypass.Pass{}, newVote(c.person, c.reason), newBallot("eve-gh"))

@@ -49,6 +49,7 @@ func TestCommandsDoTheSameOverHTTPAndNATS(t *testing.T) {
 		{"ci", "ready -s team/shop -v 1.2.0 --timeout 1m", 0, "Yes: team/shop 1.2.0"},
 		{"ci", "ready -s team/shop -v 1.3.0 --timeout 1m --fail-open", 1, "No: team/shop 1.3.0"},
 		{"ben", "override team/shop --version 1.3.0 --reason hotfix", 0, "1.3.0"},
+		{"ben", "pass team/shop --reason hotfix", 1, "has ended"},
 		{"ci", "announce -s team/shop -v 1.1.0 --id again", 0, "is already live"},
 		{"ci", "announce -s unplanned -v 1.0.0 --id other", 0, "No plan matches"},
 

@@ -25,7 +25,8 @@ func TestAnEarlyEventWaitsForItsInstances(t *testing.T) {
 			"advance 29m\nexpect pages 0\nadvance 2m\nexpect pages 1\nexpect no message \"Roll back\"\nadvance 42m\nexpect outcome passed\nexpect no rollback",
 		},
 		"it never comes": {
-			[]process{runs("1.0", longAgo, never)}, waitsForInstances + "roll_out = '10m'\n",
+			[]process{runs("1.0", longAgo, never)},
+			waitsForInstances + "roll_out = '10m'\n",
 			"advance 29m\nexpect outcome open\nexpect pages 1\nadvance 3m\nexpect outcome cancelled\nexpect no rollback",
 		},
 		"autoscaling comes between": {
@@ -69,7 +70,8 @@ func TestAnAnnouncedVersionEndsNoWatchBeforeItAppears(t *testing.T) {
 			next + " step=started\nadvance 2m\nannounce 1.2 service=shop step=failed\nadvance 6m\nexpect message \"1.2\" topic=decided",
 		},
 		"two come before the first arrives": {
-			[]process{runs("1.0", longAgo, 5), runs("1.1", 5, 9), runs("1.2", 9, never, failingBy(0.3))}, waitsForInstances,
+			[]process{runs("1.0", longAgo, 5), runs("1.1", 5, 9), runs("1.2", 9, never, failingBy(0.3))},
+			waitsForInstances,
 			next + "\nadvance 7m\nexpect pages 0\nadvance 5m\nexpect message \"1.2\" topic=decided",
 		},
 		"the first never arrives": {
@@ -83,7 +85,8 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 		"healthy": {relabelled(0, "0.1.0", "0.1.0"), "", "advance 12m\nexpect outcome passed\nexpect pages 0\nexpect message \"stays at 0.1.0\" to=chat"},
 		"broken":  {relabelled(0, "0.1.0", "0.1.0", failingBy(0.3)), "", "advance 6m\nexpect rollback 1.0"},
 		"it is said once": {
-			[]process{runs("0.1.0", longAgo, 0), runs("0.1.0", 0, 20), runs("0.1.0", 20, never)}, "",
+			[]process{runs("0.1.0", longAgo, 0), runs("0.1.0", 0, 20), runs("0.1.0", 20, never)},
+			"",
 			"advance 20m\nannounce 1.2 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect no message \"put the deployed version\"",
 		},
 		"a restart with the last release's label is no deployment": {

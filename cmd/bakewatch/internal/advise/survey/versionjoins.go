@@ -1,11 +1,11 @@
 package survey
 
 import (
-	"strings"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/common/model"
 

@@ -1,8 +1,8 @@
 package survey
 
 import (
-	"fmt"
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 
