@@ -27,6 +27,8 @@ type sighting struct {
 	course.Change
 	// isRolledOut says that the older instances no longer serve.
 	isRolledOut bool
+	// hasBegun says that some were replaced, but too few for a rollout.
+	hasBegun bool
 }
 
 // bringsInstances is false for deployments that may replace none, and for those whose event comes from what runs them.
@@ -98,15 +100,16 @@ func isNewLabel(l Lane, p course.Presence, since time.Time) bool {
 
 func findByInstances(l Lane, seen *course.Turnover) sighting {
 	w, habits := l.OpenWatch, l.Ledger.Habits
-	if r, isFound := findRollout(l, seen); isFound {
+	r, isFound := findRollout(l, seen)
+	if isFound {
 		return sighting{arrival: history.Arrived, by: history.Instances, Change: r.Change, isRolledOut: r.IsWhole()}
 	}
 	switch {
 	case !seen.SeesInstances():
 	case habits.ReplacesInstances:
-		return sighting{arrival: history.Awaited, by: history.Instances}
+		return sighting{arrival: history.Awaited, by: history.Instances, hasBegun: r.New > 0}
 	case seen.HasStartTimes && !habits.KeepsInstances, w.start.holdsBake:
-		return sighting{arrival: history.Unseen, by: history.Instances}
+		return sighting{arrival: history.Unseen, by: history.Instances, hasBegun: r.New > 0}
 	}
 	return sighting{}
 }

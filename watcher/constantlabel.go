@@ -41,11 +41,11 @@ func hasOutlivedRollout(l Lane, seen *course.Turnover, label course.Presence) bo
 	w := l.OpenWatch
 	since := later(findEarliestStart(l), w.eventTime().Add(-maxLookBack))
 	r := seen.FindReplacement(later(since, label.SeenAt.Add(MaxLabelDelay)))
-	if r.New == 0 || w.eventTime().Sub(r.LastAt) > maxLateness {
+	if !r.NewOnesServe || w.eventTime().Sub(r.LastAt) > maxLateness {
 		return false
 	}
 	previous := w.Deployment.PreviousVersion
-	isOfNoRelease := previous != "" && w.VersionLabels[versionname.Code(previous)] != label.Label
+	isOfNoRelease := previous != "" && !rules.IsSameVersion(previous, label.Label) && w.VersionLabels[versionname.Code(previous)] != label.Label
 	return r.IsMost() || isOfNoRelease || l.Ledger.Habits.Constant != ""
 }
 

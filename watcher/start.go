@@ -103,7 +103,9 @@ func isAnnouncedLate(l Lane, found sighting) bool {
 func isOlderThanPast(l Lane, found sighting, seen *course.Turnover) bool {
 	w := l.OpenWatch
 	isOld := found.SeenAt.IsZero() && w.eventTime().Sub(seen.FirstAt) >= maxLookBack && found.isRolledOut
-	return isOld && w.start.arrival == "" && l.Ledger.hasWatchedVersion(w.Deployment.PreviousVersion)
+	previous := w.Deployment.PreviousVersion
+	knewAnother := l.Ledger.hasWatchedVersion(previous) || l.Ledger.History().IsHealthy(previous)
+	return isOld && w.start.arrival == "" && knewAnother
 }
 
 // newArrivalNote ends the wait. A later one begins the bake, if the tool had reported the rollout's end ahead of time.
@@ -150,10 +152,10 @@ func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time)
 	return Entry{}, false
 }
 
-// describeWait is empty after the event of a rollout's start, which promises nothing else.
+// describeWait is empty after the event of a rollout's start, which promises nothing else, and while the rollout that showed a constant label goes on.
 func describeWait(w *Watch, found sighting) string {
 	switch {
-	case w.BakeStartedAt.IsZero() && !w.start.isFinished:
+	case w.BakeStartedAt.IsZero() && !w.start.isFinished, found.hasBegun && w.start.constant != "":
 		return ""
 	case found.arrival == history.Unseen:
 		return fmt.Sprintf("No rollout has replaced the instances yet. %s passes only after one has, or after %s.", w.Deployment.Version, w.Plan.MaxRolloutDuration)

@@ -15,6 +15,8 @@ type Replacement struct {
 	LastAt time.Time
 	// Of those that run now, New have started since and Old haven't. Left have gone or restarted.
 	New, Old, Left int
+	// NewOnesServe says that one of the New has just served. Only then do the labels of the last step tell of them.
+	NewOnesServe bool
 }
 
 // IsWhole reports whether no old instance is left.
@@ -34,11 +36,13 @@ func (t *Turnover) FindReplacement(since time.Time) (r Replacement) {
 		switch {
 		case hasCome && isListed:
 			starts = append(starts, m.came)
+			r.NewOnesServe = r.NewOnesServe || t.servesSince(m, m.came)
 		case hasCome, !m.seenAt.After(since):
 		case !isListed:
 			r.Left++
 		case m.restarted.SeenAt.After(since):
 			starts = append(starts, m.restarted)
+			r.NewOnesServe = r.NewOnesServe || t.servesSince(m, m.restarted)
 			r.Left++
 		case t.isOnStandby(m):
 			r.Left++
@@ -56,6 +60,11 @@ func (t *Turnover) FindReplacement(since time.Time) (r Replacement) {
 		r.Change = findFirstOfLastRun(starts)
 	}
 	return r
+}
+
+// servesSince leaves out the step of the start, which also has the last requests of the process before.
+func (t *Turnover) servesSince(m *member, start Change) bool {
+	return m.servedAt.Equal(t.At) && t.At.Sub(start.SeenAt) > t.interval
 }
 
 // isOnStandby is for an old instance that runs on without users, while others serve.
