@@ -169,9 +169,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 	applyLossNoteToLane(l, e)
 	applyHeritage(l, e)
 	applyStart(l, e)
-	if e.Queue != nil {
-		l.Ledger.Queue = *e.Queue
-	}
+	applyQueue(l, e)
 	applyAcceptanceToLane(l, e)
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)

@@ -27,7 +27,7 @@ type sighting struct {
 	course.Change
 	// isRolledOut says that the older instances no longer serve.
 	isRolledOut bool
-	// hasBegun says that some were replaced, but too few for a rollout.
+	// hasBegun says that there are new ones, but too few for a rollout. Change is theirs.
 	hasBegun bool
 }
 
@@ -106,12 +106,19 @@ func findByInstances(l Lane, seen *course.Turnover) sighting {
 	}
 	switch {
 	case !seen.SeesInstances():
-	case habits.ReplacesInstances:
-		return sighting{arrival: history.Awaited, by: history.Instances, hasBegun: r.New > 0}
-	case seen.HasStartTimes && !habits.KeepsInstances, w.start.holdsBake:
-		return sighting{arrival: history.Unseen, by: history.Instances, hasBegun: r.New > 0}
+	case habits.ReplacesInstances && !mayShareRollout(l, seen):
+		return sighting{arrival: history.Awaited, by: history.Instances, Change: r.Change, hasBegun: r.New > 0}
+	case habits.ReplacesInstances, seen.HasStartTimes && !habits.KeepsInstances, w.start.holdsBake:
+		return sighting{arrival: history.Unseen, by: history.Instances, Change: r.Change, hasBegun: r.New > 0}
 	}
 	return sighting{}
+}
+
+// mayShareRollout is true if instances were replaced just before the event, which may be those of the last deployment or rollback.
+func mayShareRollout(l Lane, seen *course.Turnover) bool {
+	at := l.OpenWatch.eventTime()
+	isPrompt := l.OpenWatch.OpenedAt.Sub(at) < usualAnnouncementDelay
+	return isPrompt && seen.FindReplacement(at.Add(-usualAnnouncementDelay)).IsMost()
 }
 
 // findRollout returns the replacement of instances that the watch's event is about.
@@ -138,14 +145,14 @@ func findEarliestStart(l Lane) time.Time {
 	return slices.MinFunc([]time.Time{last.ClosedAt, last.startedAt().Add(MaxLabelDelay)}, time.Time.Compare)
 }
 
-// findEndOfLastRollout allows the instances of the lane's last deployment or rollback the usual time to show. It is never after the event.
+// findEndOfLastRollout allows the instances of the lane's last deployment or rollback the usual time to show. The event's own may show a scrape before it.
 func findEndOfLastRollout(l Lane) time.Time {
 	last := l.Ledger.lastWatch()
 	if last == nil {
 		return time.Time{}
 	}
 	end := later(last.startedAt(), last.RolledBackAt).Add(usualAnnouncementDelay)
-	return slices.MinFunc([]time.Time{end, l.OpenWatch.eventTime()}, time.Time.Compare)
+	return slices.MinFunc([]time.Time{end, l.OpenWatch.eventTime().Add(-maxScrapeDelay)}, time.Time.Compare)
 }
 
 func later(a, b time.Time) time.Time { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }

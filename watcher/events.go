@@ -195,7 +195,7 @@ func (l Lane) newWatchOpenedEntryKnownBy(by history.Witness, d rules.Deployment,
 		e.Outcome = w.outcomeIfSupersededNow()
 		newer := successor{d, by}
 		if ledger.Queue.Due > 0 { // the open watch's version has served until now
-			newer.OccurredAt, newer.Step = in.Now, rules.DeploymentStarted
+			newer.OccurredAt = in.Now
 		}
 		ledger = l.ledgerAfterReplacement(in, newer, l.describeRollbackByHelm(d))
 		if w.Question != nil {

@@ -119,10 +119,11 @@ type Watch struct {
 	isUnreadyNoteDue      bool
 	wasDiscovered         bool // so its previous version may be only a label, even after an event has joined it
 
-	start            watchStart
-	earlyPass        earlypass.Pass
-	jobState         *jobState
-	mayBeRollbackJob bool
+	start                 watchStart
+	evaluationsWhenQueued []rules.Evaluation // when the last newer version was announced
+	earlyPass             earlypass.Pass
+	jobState              *jobState
+	mayBeRollbackJob      bool
 
 	rolloutFailedAt time.Time // zero: it hasn't failed, or went on after all
 	failureEvent    *rules.Deployment

@@ -119,7 +119,44 @@ func newQueuingNote(l Lane, d rules.Deployment, in LaneInput) Entry {
 		text = fmt.Sprintf("%s was announced, and hasn't appeared yet. The watch of %s goes on until it does.", d.Version, serving)
 	}
 	q.Events, q.Plan = append(slices.Clip(q.Events), d), planForJournal(*in.DeploymentEvent.Plan, d)
-	return newQueueNote(q, text)
+	e := newQueueNote(q, text)
+	if !isNamedInQueue(l, d.Version) {
+		e.Evaluations = EvaluationsWithoutQueries(EvaluationsWithoutCurves(lastMeasurements(l, in)))
+	}
+	return e
+}
+
+func applyQueue(l *Lane, e Entry) {
+	if e.Queue == nil {
+		return
+	}
+	l.Ledger.Queue = *e.Queue
+	if len(e.Evaluations) > 0 {
+		newOpenWatchApplier(func(w *Watch, e Entry) { w.evaluationsWhenQueued = e.Evaluations })(l, e)
+	}
+}
+
+// measuredBeforeSuccessor is for a watch that ends because a queued version has come. Its last rounds have measured that rollout too.
+// A label keeps the requests apart, but not what a breach is blamed on.
+func measuredBeforeSuccessor(w *Watch, last []rules.Evaluation, now time.Time) []rules.Evaluation {
+	hasLabels := w.Plan.SeriesSelection.TellsVersionsApart()
+	for i, e := range last {
+		ruled := evaluationOfRule(e.RuleName, w.Ruling.Evaluations)
+		if hasLabels && e.Verdict == rules.VerdictBreached && ruled.Verdict == rules.VerdictBreached {
+			last[i] = ruled
+		}
+		newest := evaluationOfRule(e.RuleName, w.evaluationsWhenQueued)
+		if hasLabels || e.Verdict == rules.VerdictHealthy || newest.EvaluatedInstant.IsZero() {
+			continue
+		}
+		for _, later := range []rules.Evaluation{ruled, evaluationOfRule(e.RuleName, w.LastJournaledEvaluations.Unpack())} {
+			if later.EvaluatedInstant.After(newest.EvaluatedInstant) && now.Sub(later.EvaluatedInstant) >= usualAnnouncementDelay {
+				newest = later
+			}
+		}
+		last[i] = newest
+	}
+	return withVerdictsAtBakeEnd(last)
 }
 
 func newQueueNote(q history.Queue, text string) Entry {

@@ -20,6 +20,9 @@ import (
 // rolloutsToGiveUp is how many times roll_out a version is awaited. People are paged after the first.
 const rolloutsToGiveUp = 3
 
+// timeToSeeSwitch lets new instances start, and shows that the old ones beside them are idle.
+const timeToSeeSwitch = 3 * time.Minute
+
 // watchStart is the fold of a watch's notes about its start.
 type watchStart struct {
 	arrival history.Arrival
@@ -138,8 +141,9 @@ func newArrivalNote(w *Watch, found sighting, now time.Time) (Entry, bool) {
 func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time) (Entry, bool) {
 	version, rollOut := w.Deployment.Version, w.Plan.MaxRolloutDuration
 	isTimeUp := now.Sub(w.eventTime()) >= time.Duration(rollOut) && !seen.At.Before(w.OpenedAt)
+	mayBeUnderWay := found.hasBegun && seen.At.Sub(found.SeenAt) < min(timeToSeeSwitch, time.Duration(w.Plan.MinBakeDuration)/2)
 	switch arrival := w.start.arrival; {
-	case arrival == "" && found.arrival.IsPending() && seen.At.Sub(w.eventTime()) >= w.labelSettleTime() && !w.mayBeHeldAtGate():
+	case arrival == "" && found.arrival.IsPending() && seen.At.Sub(w.eventTime()) >= w.labelSettleTime() && !w.mayBeHeldAtGate() && !mayBeUnderWay:
 		return newNoteAboutStart(topic.Awaited, history.Start{Arrival: found.arrival, KnownBy: found.by}, describeWait(w, found)), true
 	case arrival == history.Unseen && isTimeUp:
 		text := fmt.Sprintf("No rollout has replaced the instances within %s. %s may need none, so Bakewatch counts from its event.", rollOut, version)
@@ -152,10 +156,10 @@ func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time)
 	return Entry{}, false
 }
 
-// describeWait is empty after the event of a rollout's start, which promises nothing else, and while the rollout that showed a constant label goes on.
+// describeWait is empty after the event of a rollout's start, which promises nothing else.
 func describeWait(w *Watch, found sighting) string {
 	switch {
-	case w.BakeStartedAt.IsZero() && !w.start.isFinished, found.hasBegun && w.start.constant != "":
+	case w.BakeStartedAt.IsZero() && !w.start.isFinished:
 		return ""
 	case found.arrival == history.Unseen:
 		return fmt.Sprintf("No rollout has replaced the instances yet. %s passes only after one has, or after %s.", w.Deployment.Version, w.Plan.MaxRolloutDuration)

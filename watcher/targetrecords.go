@@ -106,6 +106,9 @@ func describeWatch(l Lane, in LaneInput, newer successor) target.Watch {
 			return evaluationOfRule(e.RuleName, w.EvaluationsWhenVersionKept).Verdict == rules.VerdictBreached && !w.isClearlyWorseThanWhenKept(now)
 		},
 	}
+	if l.Ledger.Queue.Due > 0 {
+		seen.Evaluations = measuredBeforeSuccessor(w, seen.Evaluations, in.Now)
+	}
 	if newer.knownBy == history.Executor { // the rules have been measuring its successor for minutes
 		for i, e := range seen.Evaluations {
 			if harm := evaluationOfRule(e.RuleName, w.harmSeen); harm.Verdict == rules.VerdictBreached {

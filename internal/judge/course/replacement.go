@@ -67,17 +67,9 @@ func (t *Turnover) servesSince(m *member, start Change) bool {
 	return m.servedAt.Equal(t.At) && t.At.Sub(start.SeenAt) > t.interval
 }
 
-// isOnStandby is for an old instance that runs on without users, while others serve.
+// isOnStandby is for an old instance that runs on without users, while others serve. Events often call such a rollout rolling.
 func (t *Turnover) isOnStandby(m *member) bool {
-	if !t.keepsStandby || t.At.Sub(m.servedAt) < picture.LongestScrape {
-		return false
-	}
-	for _, other := range t.members {
-		if other.servedAt.Equal(t.At) {
-			return true
-		}
-	}
-	return false
+	return m.missed >= minMissedRequests && t.At.Sub(m.idleSince) >= picture.LongestScrape
 }
 
 func findFirstOfLastRun(starts []Change) Change {

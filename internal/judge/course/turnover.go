@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 const (
@@ -15,6 +14,9 @@ const (
 	maxFollowedLabels = 30
 	// departedMemory outlasts the default roll_out, and the past that is read before it.
 	departedMemory = 90 * time.Minute
+	// A standby gets at most standbyShare of the busiest instance's requests, which allows for health checks.
+	// After minMissedRequests, that is no chance.
+	standbyShare, minMissedRequests = 0.2, 50
 )
 
 // Turnover follows which instances and version labels come and go. It is the witness of when a rollout really happened.
@@ -29,9 +31,8 @@ type Turnover struct {
 	// HasStartTimes says that a restart in place can't be missed.
 	HasStartTimes bool
 
-	interval     time.Duration
-	isOfProxy    bool
-	keepsStandby bool
+	interval  time.Duration
+	isOfProxy bool
 	// emptySince is set while no instance is up.
 	emptySince time.Time
 	members    map[string]*member // by name
@@ -61,13 +62,16 @@ type member struct {
 	pod                         string
 	came, restarted             Change
 	seenAt, servedAt, downSince time.Time
+	// idleSince is set while it gets next to no requests. missed counts those that the others have got since.
+	idleSince time.Time
+	missed    float64
 }
 
 // NewTurnover returns one that has seen nothing.
 func NewTurnover(c Config) *Turnover {
 	d := c.Deployment
 	return &Turnover{
-		CountsFrom: d.OccurredAt, Version: d.Version, interval: c.Interval, isOfProxy: c.IsOfProxy, keepsStandby: d.Strategy == rules.StrategyBlueGreen,
+		CountsFrom: d.OccurredAt, Version: d.Version, interval: c.Interval, isOfProxy: c.IsOfProxy,
 		members: map[string]*member{}, labels: map[string]*Presence{},
 	}
 }
@@ -105,6 +109,7 @@ func (t *Turnover) Add(step *picture.Step) {
 	for i := range f.Instances {
 		t.addInstance(&f.Instances[i], now)
 	}
+	t.addLoads(f, now)
 	t.addLabels(f, now)
 	maps.DeleteFunc(t.members, func(_ string, m *member) bool { return t.At.Sub(m.seenAt) > departedMemory })
 }
@@ -129,6 +134,25 @@ func (t *Turnover) addInstance(i *picture.Instance, now Change) {
 	t.HasStartTimes = t.HasStartTimes || !i.Process.StartedAt.IsZero()
 }
 
+func (t *Turnover) addLoads(f *picture.Fleet, now Change) {
+	loads, all, busiest := map[string]float64{}, 0.0, 0.0
+	for i := range f.Shares {
+		name, requests := f.Shares[i].Instance, f.Shares[i].Requests()
+		loads[name] += requests
+		all, busiest = all+requests, max(busiest, loads[name])
+	}
+	for name, m := range t.members {
+		if loads[name] > 0 {
+			m.servedAt = t.At
+		}
+		if loads[name] > standbyShare*busiest {
+			m.idleSince, m.missed = time.Time{}, 0
+		} else {
+			m.idleSince, m.missed = cmp.Or(m.idleSince, now.SeenAt), m.missed+all
+		}
+	}
+}
+
 func (t *Turnover) addLabels(f *picture.Fleet, now Change) {
 	t.own.begin(t.interval)
 	for _, p := range t.labels {
@@ -141,9 +165,6 @@ func (t *Turnover) addLabels(f *picture.Fleet, now Change) {
 	}
 	for i := range f.Shares {
 		share := &f.Shares[i]
-		if m := t.members[share.Instance]; m != nil && share.Requests() > 0 {
-			m.servedAt = t.At
-		}
 		if share.IsVersion && t.LabelsTell {
 			t.own.see(t.findChangeOf(share.Instance, now))
 		}
