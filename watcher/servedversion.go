@@ -3,6 +3,7 @@ package watcher
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -104,10 +105,11 @@ func applyFoundTarget(l *Lane, e Entry) {
 	if e.FoundTarget == nil || l.OpenWatch == nil {
 		return
 	}
-	for version, record := range e.Records {
-		l.Ledger = l.Ledger.withRecord(version, record)
-	}
 	w := *l.OpenWatch
+	for _, version := range slices.Sorted(maps.Keys(e.Records)) {
+		w.start.rowsBeforeReading = append(slices.Clip(w.start.rowsBeforeReading), l.Ledger.findRowToRecord(version))
+		l.Ledger = l.Ledger.withRecord(version, e.Records[version])
+	}
 	if e.Predecessor != "" {
 		w.Deployment = l.withPredecessor(w.Deployment, e.Predecessor)
 		l.Ledger = l.Ledger.withPredecessor(e.Predecessor)

@@ -31,7 +31,9 @@ type watchStart struct {
 	// holdsBake says that the tool's word isn't enough to begin the bake, and isFinished that it has given that.
 	holdsBake, isFinished bool
 	constant              string
-	text                  string // of the last note that still holds
+	// rowsBeforeReading are those that the metrics have added to since the watch opened.
+	rowsBeforeReading []history.Row
+	text              string // of the last note that still holds
 }
 
 // owesNoShare is true while a version is awaited beyond its tool's word, or beyond roll_out.
@@ -224,6 +226,10 @@ func applyStart(l *Lane, e Entry) {
 		w.start.arrival, w.start.text = s.Arrival, e.Text
 	}
 	cameLater := s.MovesTo.After(w.Deployment.OccurredAt)
+	if !s.MovesTo.IsZero() && !cameLater && len(w.start.rowsBeforeReading) > 0 { // that reading had this version's minutes too
+		l.Ledger = l.Ledger.withHistory(l.Ledger.History().WithRowsAsBefore(w.start.rowsBeforeReading))
+		w.start.rowsBeforeReading, w.RollbackTarget = nil, l.Ledger.rollbackTarget(w.Deployment, *w.Plan)
+	}
 	if !s.MovesTo.IsZero() {
 		w.start.announcedAt, w.Deployment.OccurredAt = w.eventTime(), s.MovesTo
 		l.Ledger = l.Ledger.withHistory(l.Ledger.History().WithStart(s.MovesTo))

@@ -154,9 +154,15 @@ func (t *Turnover) addLoads(f *picture.Fleet, now Change) {
 }
 
 func (t *Turnover) addLabels(f *picture.Fleet, now Change) {
-	t.own.begin(t.interval)
+	var served time.Duration // the last step, if any label was there
 	for _, p := range t.labels {
-		p.begin(t.interval)
+		if p.IsThere {
+			served = t.interval
+		}
+	}
+	t.own.begin(served)
+	for _, p := range t.labels {
+		p.begin(served)
 	}
 	for i := range f.Instances {
 		if f.Instances[i].Version == picture.ThisVersion {
@@ -189,9 +195,9 @@ func (t *Turnover) findChangeOf(instance string, now Change) Change {
 	return now
 }
 
-func (p *Presence) begin(interval time.Duration) {
+func (p *Presence) begin(othersServed time.Duration) {
 	if !p.IsThere {
-		p.absentFor += interval
+		p.absentFor += othersServed
 	}
 	p.IsThere = false
 }
@@ -206,7 +212,8 @@ func (p *Presence) see(change Change) {
 
 // FindVersion returns the last presence of the judged version, and whether it counts as this deployment's: it goes on, or began after its event.
 func (t *Turnover) FindVersion() (p Presence, hasCome bool) {
-	return t.own, t.own.IsThere || t.own.SeenAt.After(t.CountsFrom.Add(-eventLag))
+	isLast := t.own.wasThere && t.own.absentFor <= maxRolloutPause && len(t.ListLabels()) == 0 // as in a crash loop
+	return t.own, t.own.IsThere || isLast || t.own.SeenAt.After(t.CountsFrom.Add(-eventLag))
 }
 
 // ListLabels returns those of the last step, oldest first.

@@ -75,3 +75,11 @@ func (rs Rows) WithoutSightings(label string) Rows {
 		return r.Version == label && r.Watch == 0 && r.Role != Expected && (r.KnownBy == Label || r.Role == Remembered)
 	})
 }
+
+// WithRowsAsBefore restores rows from earlier copies of them.
+func (rs Rows) WithRowsAsBefore(copies []Row) Rows {
+	for _, before := range slices.Backward(copies) {
+		rs = rs.change(rs.lastIndex(before.Is), func(r *Row) { *r = before })
+	}
+	return rs
+}

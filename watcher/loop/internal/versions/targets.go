@@ -25,9 +25,10 @@ type targetSearch struct {
 	watchSeq       uint64
 	version, label string
 	retryAt        time.Time
-	hasFailed      bool // the last one that ended
-	isReading      bool // how earlier versions served last
-	refusals       int  // in a row
+	hasFailed      bool      // the last one that ended
+	start          time.Time // if it moves back, the version before had less time than was read
+	isReading      bool      // how earlier versions served last
+	refusals       int       // in a row
 }
 
 func (f *Follower) recordLiveVersion(lane rules.LaneID, version string, at time.Time) {
@@ -43,8 +44,10 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 		return
 	}
 	this := targetSearch{watchSeq: w.Seq, version: w.Deployment.Version, label: w.CurrentlyJudgedDeployment().Version, retryAt: evaluate.Never}
+	this.start = w.Deployment.OccurredAt
 	last := f.searches.Of(h)
-	if last.watchSeq == this.watchSeq && last.version == this.version && last.label == this.label && now.Before(last.retryAt) {
+	isSame := last.watchSeq == this.watchSeq && last.version == this.version && last.label == this.label && !this.start.Before(last.start)
+	if isSame && now.Before(last.retryAt) {
 		return
 	}
 	before := *last

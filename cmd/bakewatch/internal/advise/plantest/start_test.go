@@ -51,6 +51,9 @@ func TestALateEventCountsFromTheRollout(t *testing.T) {
 		"no bake ends sooner": {
 			replacedAt(-8), "", "advance 9m\nexpect outcome open\nexpect message \"before its event\"\nadvance 2m\nexpect outcome passed\nexpect pages 0",
 		},
+		"it has gone silent": {
+			[]process{runs("1.0", longAgo, -12), runs("1.1", -12, -11)}, "", "advance 2m\nexpect message \"before its event\" to=chat",
+		},
 		"the rollout is beyond its sight": {[]process{runs("1.1", longAgo, never)}, "", "advance 11m\nexpect message \"counts from the event\" to=chat"},
 		"the old instances had the trouble": {
 			[]process{runs("1.0", longAgo, -5, failingBy(0.3).during(-12, never)), runs("1.1", -5, never)}, "", "advance 12m\nexpect outcome passed\nexpect no rollback",
