@@ -78,6 +78,20 @@ func findSighting(l Lane, in LaneInput, seen *course.Turnover) sighting {
 	return findByInstances(l, seen)
 }
 
+// isSeenServing reports whether the metrics show the watched version's label now or, without labels, its rollout.
+func isSeenServing(l Lane, in LaneInput) bool {
+	seen := findTurnover(l.OpenWatch, in)
+	switch {
+	case seen == nil:
+		return false
+	case seen.LabelsTell:
+		own, _ := seen.FindVersion()
+		return own.IsThere
+	}
+	_, isFound := findRollout(l, seen)
+	return isFound
+}
+
 func findByLabel(l Lane, in LaneInput, seen *course.Turnover) sighting {
 	labels := seen.ListLabels()
 	own, hasCome := seen.FindVersion()

@@ -82,6 +82,15 @@ func (l Lane) newEntryAfterFailedRollout(d rules.Deployment, now time.Time) (Ent
 	return Entry{}, false
 }
 
+// triesFailedRolloutAgain reports whether the event is of a bad version that its failed rollout has left live. It mustn't be compared with itself.
+func triesFailedRolloutAgain(l Ledger, d rules.Deployment) bool {
+	last, live := l.lastWatch(), l.History().Expected()
+	if last == nil || l.Ended == nil || last.Version != d.Version || live.Version != d.Version {
+		return false
+	}
+	return last.Outcome == OutcomeBreachedButLeftLive && last.DidNotServe && live.IsUnwatched
+}
+
 // isEarlierVersionBack reports whether the executor has just named an earlier version than that of a failed rollout.
 func (l Lane) isEarlierVersionBack(in LaneInput) bool {
 	w, seen := l.OpenWatch, in.LiveVersion
@@ -126,19 +135,26 @@ func (l Lane) newFailedRolloutEndEntry(in LaneInput) (Entry, bool) {
 	default:
 		outcome, text = OutcomeBreachedButLeftLive, breached
 	}
-	e := l.newFailedRolloutClosedEntry(in.Now, outcome, text)
+	// A bad version that serves stays the live one, so that people can still roll it back.
+	if outcome != OutcomeBreachedButLeftLive || !isSeenServing(l, in) {
+		l.Ledger = l.ledgerWithoutDeployment()
+	}
+	e := l.newWatchClosedEntry(in.Now, outcome, describeFailedRolloutEnd(w, text))
 	e.Ledger = new(e.Ledger.withUnclearLiveVersion())
 	return e, true
 }
 
 func (l Lane) newFailedRolloutClosedEntry(now time.Time, outcome WatchOutcome, text string) Entry {
-	w := l.OpenWatch
+	l.Ledger = l.ledgerWithoutDeployment()
+	return l.newWatchClosedEntry(now, outcome, describeFailedRolloutEnd(l.OpenWatch, text))
+}
+
+func describeFailedRolloutEnd(w *Watch, text string) string {
 	text = w.describeRolloutFailure() + " " + text
 	if deployed.IsIrreversible(w.Deployment) {
 		text += mayHaveMigratedText
 	}
-	l.Ledger = l.ledgerWithoutDeployment()
-	return l.newWatchClosedEntry(now, outcome, text)
+	return text
 }
 
 func (w *Watch) describeRolloutFailure() string {

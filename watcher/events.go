@@ -104,6 +104,9 @@ func (l Lane) newHandoverEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
 // ledgerBefore leaves out a failed rollout that the deployment replaces, and one that never came.
 func (l Lane) ledgerBefore(d rules.Deployment) Ledger {
 	w := l.OpenWatch
+	if w == nil && triesFailedRolloutAgain(l.Ledger, d) {
+		return l.Ledger.withDeploymentCancelled(l.Ledger.Ended.Deployment).withUnclearLiveVersion()
+	}
 	hasNotCome := w != nil && w.start.arrival.IsPending() && w.RollbackDecision == nil
 	if (w.HasRolloutFailed() || hasNotCome) && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
 		return l.ledgerWithoutDeployment()

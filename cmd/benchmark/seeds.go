@@ -13,7 +13,7 @@ const (
 	publishedSeed           = harness.ReportingSeed + draw.FirstFullSeed
 	publishedDaysSeed       = 1_400_000
 	publishedAftermathSeed  = 1_500_000
-	publishedRetellingsSeed = 1_650_000
+	publishedRetellingsSeed = 1_660_000
 	publishedHistoriesSeed  = 1_700_000
 	publishedPlansSeed      = 1_800_000
 	publishedOnCallSeed     = 1_900_000

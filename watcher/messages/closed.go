@@ -41,7 +41,8 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		if e.Outcome == watcher.OutcomeUndecided {
 			next = "The deployment stays as it is. Check yourself whether it works."
 		} else if w := e.watchBefore; w != nil {
-			if canRollBackLater(w) {
+			isWithdrawn := w.HasRolloutFailed() && e.Ledger != nil && e.Ledger.LastKnownLiveVersion() != w.Deployment.Version
+			if canRollBackLater(w) && !isWithdrawn {
 				next = "To roll it back: " + watcher.RollbackOffer{WatchSeq: w.Seq, From: w.Deployment.Version, To: w.RollbackTarget.Version}.Command()
 			}
 			ended := WatchStatus{WatchView: w.ToView(e.Lane)}

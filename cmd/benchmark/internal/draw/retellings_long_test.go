@@ -30,6 +30,11 @@ func TestRetellingsEndAsThePlainTelling(t *testing.T) {
 		r.tellings = []telling{{live: liveAsDigest}}
 		expectNoDifference(t, r)
 	})
+	t.Run("a failed job whose bad version stays live", func(t *testing.T) {
+		r := NewRetellings(1650094) // three bad releases, for a budget of two rollbacks
+		r.tellings = []telling{{timeTelling: timeTelling{ending: endsWithFailure}}}
+		expectNoDifference(t, r)
+	})
 	t.Run("pairs that a few seeds seldom draw", func(t *testing.T) {
 		r := NewRetellings(2) // a good release, and then a bad one
 		r.tellings = []telling{

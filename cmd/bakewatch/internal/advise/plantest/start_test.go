@@ -84,6 +84,18 @@ func TestAnAnnouncedVersionEndsNoWatchBeforeItAppears(t *testing.T) {
 	})
 }
 
+func TestABadVersionWhoseJobFailedIsLiveIfItServes(t *testing.T) {
+	// The rule is breached from the 16th minute on, whichever version serves.
+	const asks = "authority = [{ decide = 'ask' }]\nmerge_rules = true\n[[rule]]\nkind = 'query'\nexpr = 'minute() > bool 15'\nmax = 0.5\n"
+	const fails = "advance 15m\nannounce 1.2 by=eve service=shop step=started\nadvance 1m\nannounce 1.2 service=shop step=failed\nadvance 25m\nexpect outcome left\n"
+	halfway := []process{runs("1.1", 0, never), runs("1.1", 0, 15), runs("1.2", 15, never)}
+	runTimelines(t, map[string]timeline{
+		"it can go back later": {halfway, asks, fails + "expect message \"--from 1.2 --to 1.1\""},
+		"its job runs again":   {halfway, asks, fails + "announce 1.2 by=eve service=shop\nexpect outcome open\nexpect message \"It replaces 1.1\""},
+		"it never served":      {halfway[:1], asks, fails + "expect no message \"--from 1.2\""},
+	})
+}
+
 func TestAConstantLabelIsNoticed(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"healthy": {relabelled(0, "0.1.0", "0.1.0"), "", "advance 12m\nexpect outcome passed\nexpect pages 0\nexpect message \"stays at 0.1.0\" to=chat"},
