@@ -23,6 +23,9 @@ const rolloutsToGiveUp = 3
 // timeToSeeSwitch lets new instances start, and shows that the old ones beside them are idle.
 const timeToSeeSwitch = 3 * time.Minute
 
+// timeToSeePromptRollout is two usual scrapes: one shows the new instances, and the next that the old ones are gone.
+const timeToSeePromptRollout = 30 * time.Second
+
 // watchStart is the fold of a watch's notes about its start.
 type watchStart struct {
 	arrival history.Arrival
@@ -73,7 +76,7 @@ func newStartNote(l Lane, in LaneInput) (Entry, bool) {
 	}
 	found := findSighting(l, in, seen)
 	switch {
-	case found.arrival == history.Arrived && isAnnouncedLate(l, found):
+	case found.arrival == history.Arrived && isAnnouncedLate(l, found, seen.At):
 		lateness := phrase.Duration(w.eventTime().Sub(found.SeenAt).Round(time.Second))
 		text := fmt.Sprintf("%s began to roll out %s before its event. Bakewatch judges it from there, and compares with the time before.", w.Deployment.Version, lateness)
 		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Arrived, KnownBy: found.by, MovesTo: found.SeenAt}, text), true
@@ -97,10 +100,12 @@ func mayMoveStart(w *Watch) bool {
 	return w.start.announcedAt.IsZero() && w.Ruling.DecidingRuleName == "" && !w.hasOpenOrPausedQuestion() && w.KeptByVoteAt.IsZero()
 }
 
-func isAnnouncedLate(l Lane, found sighting) bool {
+// isAnnouncedLate trusts instances without a label only once the metrics are past the event. Until then, they may lack its real rollout.
+func isAnnouncedLate(l Lane, found sighting, readUntil time.Time) bool {
 	w := l.OpenWatch
 	isLate := found.SeenAt.After(findEndOfLastRollout(l)) && w.eventTime().Sub(found.SeenAt) > usualAnnouncementDelay
-	isProven := found.by == history.Label || found.isRolledOut && isFullyLiveStep(w.SeenDeploymentEvents[0].Step)
+	isLastRollout := found.isRolledOut && isFullyLiveStep(w.SeenDeploymentEvents[0].Step) && readUntil.Sub(w.eventTime()) >= timeToSeePromptRollout
+	isProven := found.by == history.Label || isLastRollout
 	return isLate && isProven && mayMoveStart(w)
 }
 
@@ -153,6 +158,9 @@ func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time)
 	case arrival == history.Awaited && isTimeUp && !w.HasRolloutFailed() && w.Question == nil:
 		text := fmt.Sprintf("%s hasn't appeared %s after its event. %s Bakewatch waits for it for up to %s in all, and won't roll back meanwhile. Check the rollout, or end the watch: bakewatch cancel %d",
 			version, rollOut, describeWhatServes(seen), rolloutsToGiveUp*rollOut, w.Seq)
+		if !slices.ContainsFunc(w.Plan.Rules, func(r rules.RuleSpec) bool { return r.EnforcementMode != rules.ModeShadow }) { // shadow mode pages no one
+			return newNoteAboutStart(topic.Awaited, history.Start{Arrival: history.Overdue}, text), true
+		}
 		return newNoteAboutStart(topic.NeverAppeared, history.Start{Arrival: history.Overdue}, text), true
 	}
 	return Entry{}, false

@@ -29,6 +29,9 @@ func TestAnEarlyEventWaitsForItsInstances(t *testing.T) {
 			waitsForInstances + "roll_out = '10m'\n",
 			"advance 29m\nexpect outcome open\nexpect pages 1\nadvance 3m\nexpect outcome cancelled\nexpect no rollback",
 		},
+		"it never comes in shadow": {
+			[]process{runs("1.0", longAgo, never)}, waitsForInstances + "mode = 'shadow'\n", "advance 35m\nexpect message \"hasn't appeared 30m\" to=chat\nexpect pages 0",
+		},
 		"autoscaling comes between": {
 			append(replacedAt(12), runs("1.0", 2, 12)), waitsForInstances, "advance 21m\nexpect outcome open\nadvance 4m\nexpect outcome passed\nexpect pages 0",
 		},
@@ -48,6 +51,13 @@ func TestALateEventCountsFromTheRollout(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"all requests fail": {replacedAt(-4, failingBy(1)), "", "advance 2m\nexpect rollback 1.0"},
 		"a tenth fails":     {replacedAt(-14, failingBy(0.1)), "", "advance 2m\nexpect rollback 1.0"},
+		"without a label":   {relabelled(-6, "", "", failingBy(0.3)), "", "advance 2m\nexpect rollback 1.0"},
+		"without a label, and above a limit": {
+			relabelled(-6, "", "", failingBy(0.3)), "[[rule]]\nkind = 'error-rate'\nmax = '2%'\nseverity = 'critical'\n", "advance 2m\nexpect rollback 1.0",
+		},
+		"a prompt fix for what began with a restart": {
+			[]process{runs("", longAgo, -8), runs("", -8, 0, failingBy(0.4)), runs("", 0, never)}, "", "advance 14m\nexpect outcome passed\nexpect pages 0",
+		},
 		"no bake ends sooner": {
 			replacedAt(-8), "", "advance 9m\nexpect outcome open\nexpect message \"before its event\"\nadvance 2m\nexpect outcome passed\nexpect pages 0",
 		},
@@ -104,6 +114,11 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 			[]process{runs("0.1.0", longAgo, 0), runs("0.1.0", 0, 20), runs("0.1.0", 20, never)},
 			"",
 			"advance 20m\nannounce 1.2 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect no message \"put the deployed version\"",
+		},
+		"a restart before an announced start is no rollout": {
+			[]process{runs("0.1.0", longAgo, 0), runs("0.1.0", 0, 40), runs("0.1.0", 40, 50, failingBy(0.4)), runs("0.1.0", 50, never)},
+			waitsForInstances,
+			"advance 48m\nannounce 1.2 by=eve service=shop step=started\nadvance 14m\nexpect no rollback",
 		},
 		"a restart with the last release's label is no deployment": {
 			relabelled(0, "1.0", "1.0"), waitsForInstances, "advance 25m\nexpect outcome open\nexpect no message \"stays at\"",

@@ -119,7 +119,7 @@ func (line timeline) run(t *testing.T, loads string) {
 	addPlan := func(service string) {
 		if file := service + ".toml"; !strings.Contains(plans, " "+file) {
 			plans += "plan " + file + "\n"
-			write(file, fmt.Sprintf("service = %q\nowner = 'team'\nextends = 'auto'\nselect.version = 'version'\n%s", service, line.planOf(service)))
+			write(file, fmt.Sprintf("service = %q\nowner = 'team'\nextends = 'auto'\n%s%s", service, line.selectVersion(), line.planOf(service)))
 		}
 	}
 	addPlan("shop")
@@ -129,6 +129,14 @@ func (line timeline) run(t *testing.T, loads string) {
 	}
 	write("a.plantest", plans+loads+"test t\npassed 1.0 service=shop\nannounce 1.1 by=eve service=shop\n"+line.script)
 	requireScriptPasses(t, "testdata/life/bakewatch.toml", filepath.Join(folder, "a.plantest"))
+}
+
+// selectVersion returns the plan's line for the label, unless the processes have none.
+func (line timeline) selectVersion() string {
+	if len(line.processes) > 0 && line.processes[0].version == "" {
+		return ""
+	}
+	return "select.version = 'version'\n"
 }
 
 // planOf returns the lines that are for all services, and those that begin with its name and a colon.
