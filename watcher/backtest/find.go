@@ -33,7 +33,7 @@ const (
 const replicaSetsExpr = `topk(%d, max by (namespace, replicaset) (kube_replicaset_created%[2]s unless on (namespace, replicaset) kube_replicaset_spec_replicas%[2]s == 0))`
 
 // FindDeployments returns the changes of the service's version, and sentences about those that it may have overlooked.
-// Without versions it reads ReplicaSets, and without those restarts. So it does if the label never changes.
+// Without versions it reads ReplicaSets, and without those restarts. A label that never changes also leads to restarts.
 func (s Search) FindDeployments(ctx context.Context) (found []Deployment, notes []string) {
 	t := timeline{search: s}
 	var queries []rules.Query
@@ -58,7 +58,8 @@ func (s Search) FindDeployments(ctx context.Context) (found []Deployment, notes 
 		found, notes = s.findRestarts(ctx, query)
 		return found, append(notes, restartsNote)
 	case t.hasOneLabel():
-		if found, notes = s.findRestarts(ctx, query); len(found) > 0 {
+		found, notes = s.findRestarts(ctx, query)
+		if len(found) > 0 {
 			return found, append(notes, fmt.Sprintf(constantLabelNote, t.label, t.spans[0].version))
 		}
 	}

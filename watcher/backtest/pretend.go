@@ -30,7 +30,8 @@ func Pretend(ctx context.Context, c Config, lane rules.LaneID, actual []Deployme
 	isFromRestarts := slices.ContainsFunc(actual, func(d Deployment) bool { return d.isFromRestarts && d.Event.LaneID() == lane })
 	for i, d := range moments {
 		one := Config{Simulation: c.Simulation, Period: rules.TimeRange{From: d.OccurredAt, To: watchEnd(d.OccurredAt, bake)}}
-		if one.Simulation.Plans = slices.Clone(plans); d.Version == unknownVersion || isFromRestarts {
+		one.Simulation.Plans = slices.Clone(plans)
+		if d.Version == unknownVersion || isFromRestarts {
 			s := &one.Simulation.Plans[own].SeriesSelection
 			s.VersionLabel, s.VersionJoin, s.SlotMatchers = "", nil, nil
 		}

@@ -80,6 +80,16 @@ func checkVoteChoiceArgument(_ *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown answer %q: use %s", args[1], rules.JoinOr(listAnswerChoices()))
 }
 
+// toVoteRunFunc casts the vote on what the first argument names. Flags fill ref and vote until it runs.
+func (p *Program) toVoteRunFunc(ref *watcher.WatchRef, vote *authority.Vote) func(*cobra.Command, []string) error {
+	return p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
+		ctx, cancel := withDaemonRequestTimeout(ctx)
+		defer cancel()
+		ref.NumberEventIDOrService = args[0]
+		return p.castVote(ctx, daemon.desk, *ref, *vote)
+	})
+}
+
 func (p *Program) castVote(ctx context.Context, desk watcher.Desk, ref watcher.WatchRef, vote authority.Vote) error {
 	by, err := p.resolveIdentityProof(vote.Person)
 	if err != nil {

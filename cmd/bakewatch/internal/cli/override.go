@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -31,12 +30,7 @@ It covers what blocked in that answer, for 4 hours. It never covers what a polic
 			}
 			return nil
 		},
-		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
-			ctx, cancel := withDaemonRequestTimeout(ctx)
-			defer cancel()
-			ref.NumberEventIDOrService = args[0]
-			return p.castVote(ctx, daemon.desk, ref, vote)
-		}),
+		RunE: p.toVoteRunFunc(&ref, &vote),
 	}
 	addEnvironmentFlag(cmd, &ref)
 	p.addPersonIdentityFlags(cmd, &vote.Person)

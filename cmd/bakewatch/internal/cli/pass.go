@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -30,12 +29,7 @@ approval, test or scan, and is refused while the version is worse than its rollb
 			}
 			return nil
 		},
-		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
-			ctx, cancel := withDaemonRequestTimeout(ctx)
-			defer cancel()
-			ref.NumberEventIDOrService = args[0]
-			return p.castVote(ctx, daemon.desk, ref, vote)
-		}),
+		RunE: p.toVoteRunFunc(&ref, &vote),
 	}
 	addEnvironmentFlag(cmd, &ref)
 	p.addPersonIdentityFlags(cmd, &vote.Person)
