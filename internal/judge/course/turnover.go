@@ -62,6 +62,7 @@ type member struct {
 	pod                         string
 	came, restarted             Change
 	seenAt, servedAt, downSince time.Time
+	startedAt                   time.Time // of its last process, if the metrics have that
 	// idleSince is set while it gets next to no requests. missed counts those that the others have got since.
 	idleSince time.Time
 	missed    float64
@@ -122,16 +123,22 @@ func (t *Turnover) addInstance(i *picture.Instance, now Change) {
 		t.members[i.Name] = m
 	case m.pod != i.Pod: // a new pod can get the address of an old one
 		m.pod, m.restarted = i.Pod, now
-	case i.Process.IsReplaced:
+	case i.Process.IsReplaced && !t.repeatsStart(m, i):
 		m.restarted = Change{BeganAt: cmp.Or(m.downSince, now.BeganAt), SeenAt: now.SeenAt}
 	}
-	m.seenAt = t.At
+	m.seenAt, m.startedAt = t.At, cmp.Or(i.Process.StartedAt, m.startedAt)
 	if i.IsDown {
 		m.downSince = cmp.Or(m.downSince, now.SeenAt)
 	} else {
 		m.downSince = time.Time{}
 	}
 	t.HasStartTimes = t.HasStartTimes || !i.Process.StartedAt.IsZero()
+}
+
+// repeatsStart is for the first step after a late event, which reports the rollout's start once more.
+func (t *Turnover) repeatsStart(m *member, i *picture.Instance) bool {
+	isKnown := !m.startedAt.IsZero() && m.startedAt.Equal(i.Process.StartedAt)
+	return isKnown && m.startedAt.Before(t.CountsFrom.Add(-eventLag)) && !m.seenAt.After(t.CountsFrom)
 }
 
 func (t *Turnover) addLoads(f *picture.Fleet, now Change) {

@@ -35,6 +35,11 @@ func TestRetellingsEndAsThePlainTelling(t *testing.T) {
 		r.tellings = []telling{{timeTelling: timeTelling{ending: endsWithFailure}}}
 		expectNoDifference(t, r)
 	})
+	t.Run("a late event without a label, whose errors show at once", func(t *testing.T) {
+		r := NewRetellings(1660027) // one instance
+		r.tellings = []telling{{timeTelling: timeTelling{delay: 4 * minute}}}
+		expectNoDifference(t, r)
+	})
 	t.Run("pairs that a few seeds seldom draw", func(t *testing.T) {
 		r := NewRetellings(2) // a good release, and then a bad one
 		r.tellings = []telling{
