@@ -222,7 +222,8 @@ const mayHaveMigratedText = " It may have made its irreversible change, so Bakew
 // ledgerWithoutDeployment returns the ledger in which the watched version hasn't replaced the previous one.
 func (l Lane) ledgerWithoutDeployment() Ledger {
 	ledger := l.Ledger.withDeploymentCancelled(l.OpenWatch.Deployment)
-	if l.OpenWatch.IsRollbackDeployment { // people stay with the version that they wanted to leave
+	wasLeftEarlier := l.Ledger.History().Expected().ReplacesLeft
+	if l.OpenWatch.IsRollbackDeployment && !wasLeftEarlier { // people stay with the version that they wanted to leave
 		return ledger.withTrustRestored(l.Ledger.predecessor())
 	}
 	return ledger

@@ -143,6 +143,15 @@ func TestVersionThatPeopleLeftIsNoTarget(t *testing.T) {
 			l.redeploy("1", rules.DeploymentCancelled)
 			l.submitDeploymentEvent("3", rules.DeploymentFinished)
 		}, "2"},
+		"even if they cancel going back from it a second time": {func(l *laneHarness) {
+			l.deployAndPass("1").submitDeploymentEvent("2", rules.DeploymentFinished)
+			l.redeploy("1", rules.DeploymentFinished)
+			l.redeploy("2", rules.DeploymentFinished)
+			l.advanceClock(15 * time.Minute).submitEvaluations(healthyEvaluationWithoutTest)
+			l.redeploy("1", rules.DeploymentStarted)
+			l.redeploy("1", rules.DeploymentCancelled)
+			l.submitDeploymentEvent("3", rules.DeploymentFinished)
+		}, "1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLaneHarness(t, watchertest.NewPlan())

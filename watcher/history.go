@@ -54,8 +54,8 @@ func (l Ledger) withDeploymentApplied(d rules.Deployment, by history.Witness) Le
 	if before == "" && d.PreviousVersion != "" {
 		rows = rows.With(history.Row{Version: d.PreviousVersion, KnownBy: history.NextOne})
 	}
-	rows = rows.WithoutMark(history.Unannounced, d.Version).With(history.Row{Version: d.Version, From: d.OccurredAt, KnownBy: by})
-	l = l.withHistory(rows)
+	row := history.Row{Version: d.Version, From: d.OccurredAt, KnownBy: by, ReplacesLeft: rows.Has(history.Left, before)}
+	l = l.withHistory(rows.WithoutMark(history.Unannounced, d.Version).With(row))
 	l.LiveSince = d.OccurredAt
 	if isReturn {
 		l = l.withMark(history.Left, before).withTrustRestored(d.Version)

@@ -204,7 +204,9 @@ func (h *laneInvariantChecker) recordVersionLeftByPeople(before watcher.Ledger, 
 	h.versionLeftForWatchedOne = ""
 	isReturn := (h.passedVersions[d.Version] || slices.Contains(before.HealthyVersions, d.Version)) && !slices.Contains(before.QuarantinedVersions, d.Version)
 	if d.Version != before.LiveVersion && (isReturn || d.Step == rules.DeploymentRolledBackToVersion) {
-		h.versionsLeftByPeople[before.LiveVersion], h.versionLeftForWatchedOne = true, before.LiveVersion
+		if !h.versionsLeftByPeople[before.LiveVersion] { // a cancellation takes back only what its deployment did
+			h.versionsLeftByPeople[before.LiveVersion], h.versionLeftForWatchedOne = true, before.LiveVersion
+		}
 		delete(h.versionsLeftByPeople, d.Version)
 	}
 }

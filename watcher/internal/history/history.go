@@ -31,6 +31,8 @@ type Row struct {
 	// Record says how it did in this time. It is nil if nothing is known, or if it passed without later trouble.
 	Record *target.Record `json:"record,omitempty"`
 	Marks  []Mark         `json:"marks,omitempty"`
+	// ReplacesLeft means that the version before it had the mark Left already, so that calling this one off doesn't lift it.
+	ReplacesLeft bool `json:"replaces_left,omitempty"`
 	// OpenTotals are what it has cost so far, while that is still being counted.
 	OpenTotals *serving.Totals `json:"totals,omitempty"`
 }
