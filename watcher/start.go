@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
@@ -158,7 +159,7 @@ func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time)
 	case arrival == history.Awaited && isTimeUp && !w.HasRolloutFailed() && w.Question == nil:
 		text := fmt.Sprintf("%s hasn't appeared %s after its event. %s Bakewatch waits for it for up to %s in all, and won't roll back meanwhile. Check the rollout, or end the watch: bakewatch cancel %d",
 			version, rollOut, describeWhatServes(seen), rolloutsToGiveUp*rollOut, w.Seq)
-		if !slices.ContainsFunc(w.Plan.Rules, func(r rules.RuleSpec) bool { return r.EnforcementMode != rules.ModeShadow }) { // shadow mode pages no one
+		if serving.IsInShadow(w.Plan) { // it pages no one
 			return newNoteAboutStart(topic.Awaited, history.Start{Arrival: history.Overdue}, text), true
 		}
 		return newNoteAboutStart(topic.NeverAppeared, history.Start{Arrival: history.Overdue}, text), true
