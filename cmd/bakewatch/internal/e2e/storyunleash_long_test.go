@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -61,7 +60,7 @@ func startUnleashOrSkip(ts *testscript.TestScript) {
 	if _, err := os.Stat(filepath.Join(folder, "node_modules", ".package-lock.json")); err != nil || nodeErr != nil {
 		s.Skip("Unleash is missing: install Node.js and npm, then run make unleash")
 	}
-	env := []string{"DATABASE_HOST=" + startPostgreSQLOrSkip(ts), "INIT_ADMIN_API_TOKENS=" + unleashAdminToken}
+	env := []string{"DATABASE_HOST=" + startPostgreSQLOrSkip(s).socketFolder, "INIT_ADMIN_API_TOKENS=" + unleashAdminToken}
 	unleash := startTestProgram(s, node, folder, &testkit.Output{}, env, "start.js")
 	ts.Defer(unleash.kill)
 	var outcome []string
@@ -75,41 +74,4 @@ func startUnleashOrSkip(ts *testscript.TestScript) {
 	waitUntilInTestScript(ts, "Unleash accepts its token", func() bool { return callUnleash("GET", outcome[1]+"/api/admin/projects", "", io.Discard) == nil })
 	ts.Check(os.WriteFile(ts.MkAbs("unleash.url"), []byte(outcome[1]), 0o600))
 	ts.Check(os.WriteFile(ts.MkAbs("unleash.token"), []byte(unleashAdminToken), 0o600))
-}
-
-// startPostgreSQLOrSkip returns the folder of the server's socket.
-func startPostgreSQLOrSkip(ts *testscript.TestScript) string {
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian leaves it out of PATH
-	if path, err := exec.LookPath("initdb"); err == nil {
-		found = []string{path}
-	}
-	if len(found) == 0 {
-		storyStateOfScript(ts).Skip("PostgreSQL is missing: put its initdb and postgres on PATH")
-	}
-	dir, err := os.MkdirTemp("", "postgres") // the story's own folder is closed to other users
-	ts.Check(err)
-	ts.Defer(func() { os.RemoveAll(dir) })
-	var attributes syscall.SysProcAttr
-	if os.Geteuid() == 0 { // PostgreSQL refuses to run as root
-		const nobody = 65534
-		attributes.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
-		ts.Check(os.Chown(dir, nobody, nobody))
-	}
-	newCommand := func(name string, args ...string) *exec.Cmd {
-		command := exec.Command(filepath.Join(filepath.Dir(found[0]), name), append(args, "-D", dir)...)
-		command.Dir, command.SysProcAttr = dir, &attributes
-		return command
-	}
-	if output, err := newCommand("initdb", "--no-sync", "--no-locale", "--encoding=UTF8", "--username=postgres").CombinedOutput(); err != nil {
-		ts.Fatalf("initdb: %v\n%s", err, output)
-	}
-	server, log := newCommand("postgres", "-c", "fsync=off", "-c", "listen_addresses=", "-k", dir), &testkit.Output{}
-	server.Stderr = log
-	ts.Check(server.Start())
-	ts.Defer(func() {
-		server.Process.Signal(syscall.SIGQUIT)
-		server.Wait()
-	})
-	waitUntilInTestScript(ts, "PostgreSQL is ready", func() bool { return strings.Contains(log.String(), "ready to accept connections") })
-	return dir
 }
