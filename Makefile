@@ -69,6 +69,7 @@ FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . 
 AXE       := $(if $(shell command -v npm),tools/node_modules/axe-core/axe.min.js)
 UNLEASH   := $(if $(shell command -v npm),tools/unleash/node_modules/.package-lock.json)
 EXPRESS   := $(if $(shell command -v npm),tools/services/node_modules/.package-lock.json)
+NPM_APPS  := $(if $(shell command -v npm),tools/thirdparty/node_modules/.package-lock.json)
 # Kept between runs and checkouts. Delete it after you change the version.
 KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/kubernetes
 GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
@@ -143,7 +144,7 @@ test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics serv
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 
-test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core, Traefik, MinIO, CoreDNS
+test-tools: $(AXE) $(UNLEASH) $(EXPRESS) $(NPM_APPS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core, Traefik, MinIO, CoreDNS, Verdaccio, vnu
 	tools/kubernetes/install '$(KUBERNETES)' full
 	tools/gitea/install '$(GITEA)'
 	tools/thirdparty/install '$(THIRDPARTY)'
