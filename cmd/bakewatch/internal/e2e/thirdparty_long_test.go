@@ -15,11 +15,11 @@ const (
 	historyBeforeRelease = 15 * time.Minute
 	// The daemons start early, so that their load is part of the baselines.
 	historyBeforeInit = 2 * time.Minute
-	// releaseSpacing lets one program start before the next is released.
+	// releaseSpacing lets one program start before the next is released. Slower ones are waited for.
 	releaseSpacing = 3 * time.Second
 	// longestWatch outlasts the bake, and the 10 minutes for which a doubt may delay a rollback.
 	longestWatch = 12 * time.Minute
-	// timeToStart is longer than any of the programs needs. Until then, even a healthy one may fail.
+	// timeToStart is longer than any of the programs needs once it listens. Until then, even a healthy one may fail.
 	timeToStart = 10 * time.Second
 )
 
@@ -48,6 +48,9 @@ func TestThirdPartyProgramsGoBackOnlyForMistakes(t *testing.T) {
 		inTurn(func() {
 			releases = f.release(trial)
 			waitUnlessDone(t.Context(), releaseSpacing)
+			for _, s := range f.released {
+				s.waitUntilItListensOrExits()
+			}
 		})
 		runOverlappingSubtests(t, releases, func(t *testing.T, r *thirdPartyRelease) {
 			result := f.followRelease(t, r)
@@ -61,7 +64,7 @@ func TestThirdPartyProgramsGoBackOnlyForMistakes(t *testing.T) {
 	t.Logf("\n%s\n%s", results.formatTable(), results.formatTotals())
 }
 
-// Without Bakewatch, it shows in a minute whether the trials still do what their stories say.
+// Without Bakewatch, it shows in a few minutes whether the trials still do what their stories say.
 func TestThirdPartyProgramsBreakOnlyByMistakes(t *testing.T) {
 	programs := loadThirdPartyPrograms(t)
 	trials := listThirdPartyTrials(t, programs)
@@ -73,8 +76,13 @@ func TestThirdPartyProgramsBreakOnlyByMistakes(t *testing.T) {
 		if len(failing) > 0 {
 			t.Fatalf("before the release, these probes fail: %v", failing)
 		}
+		if trial.Fault == databaseStops {
+			expectAllToFailWithoutDatabase(t, f)
+			return
+		}
 		f.causeFault(trial.Fault)
 		s.deploy(s.newVersion(), trial.changeOf(s.program).Settings)
+		s.waitUntilItListensOrExits()
 		waitUnlessDone(t.Context(), timeToStart)
 		hurtsUsers := trial.mistake != "" || trial.Fault.needsProxy()
 		if !hurtsUsers {
@@ -89,4 +97,16 @@ func TestThirdPartyProgramsBreakOnlyByMistakes(t *testing.T) {
 			t.Error("the probes must fail in an outage, and succeed otherwise")
 		}
 	})
+}
+
+func expectAllToFailWithoutDatabase(t *testing.T, f *thirdPartySite) {
+	f.causeFault(databaseStops)
+	waitUnlessDone(t.Context(), timeToStart)
+	for _, s := range f.Services {
+		failures := s.users.askEachOnce(t.Context())
+		t.Logf("%s: %d of %d requests fail: %v. Failing probes: %v", s.Name, len(failures), len(s.program.Requests), failures, f.listFailingProbes(s))
+		if s.program.Database && len(failures) == 0 {
+			t.Errorf("%s serves all requests without its database", s.Name)
+		}
+	}
 }

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,6 +18,8 @@ const thirdPartyDir = "testdata/thirdparty"
 type thirdPartyProgram struct {
 	Service                     string
 	Needs                       []string
+	NPM                         string
+	Database, Proxied           bool
 	Version, Run, Prepare, Fill string
 	Sidecars                    []string
 	Metrics                     string
@@ -25,6 +28,29 @@ type thirdPartyProgram struct {
 	Probes                      []blackboxProbe
 	Healthy                     settingsChange
 	Mistakes                    map[string]settingsChange
+}
+
+// modulesFolder is where make test-tools installs the program, if it comes from npm.
+func (p thirdPartyProgram) modulesFolder(t *testing.T) string {
+	t.Helper()
+	folder, err := filepath.Abs(filepath.Join(repositoryRoot, "tools", p.NPM, "node_modules"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return folder
+}
+
+func (p thirdPartyProgram) skipUnlessInstalled(t *testing.T) {
+	t.Helper()
+	skipWithoutPrograms(t, p.Needs...)
+	if p.NPM != "" {
+		_, err := os.Stat(filepath.Join(p.modulesFolder(t), ".package-lock.json"))
+		skipIfMissing(t, err)
+	}
+	if p.Database {
+		_, err := findPostgreSQL()
+		skipIfMissing(t, err)
+	}
 }
 
 type blackboxProbe struct{ Target, Module string }
@@ -55,6 +81,7 @@ const (
 	proberReachesNothing outageFault = "prober reaches nothing"
 	proxyStops           outageFault = "proxy stops"
 	proxyReachesNothing  outageFault = "proxy reaches nothing"
+	databaseStops        outageFault = "database stops"
 )
 
 func (f outageFault) needsProxy() bool { return f == proxyStops || f == proxyReachesNothing }
@@ -87,7 +114,7 @@ func loadThirdPartyPrograms(t *testing.T) map[string]thirdPartyProgram {
 	programs := map[string]thirdPartyProgram{}
 	for _, file := range files {
 		p := decodeTestTOML[thirdPartyProgram](t, file)
-		skipWithoutPrograms(t, p.Needs...)
+		p.skipUnlessInstalled(t)
 		programs[strings.TrimSuffix(filepath.Base(file), ".toml")] = p
 	}
 	return programs

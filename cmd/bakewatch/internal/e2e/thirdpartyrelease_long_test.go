@@ -13,6 +13,9 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
+// databaseOutageDelay lets the release serve for about a minute, so that the outage falls into its bake.
+const databaseOutageDelay = 75 * time.Second
+
 type thirdPartyRelease struct {
 	service      *thirdPartyService
 	change       settingsChange
@@ -32,7 +35,12 @@ func (f *thirdPartySite) startDaemonWithPlansOfInit() {
 }
 
 func (f *thirdPartySite) release(trial thirdPartyTrial) map[string]*thirdPartyRelease {
-	f.causeFault(trial.Fault)
+	if trial.Fault == databaseStops {
+		outage := time.AfterFunc(databaseOutageDelay, f.database.stop)
+		f.Cleanup(func() { outage.Stop() })
+	} else {
+		f.causeFault(trial.Fault)
+	}
 	releases := map[string]*thirdPartyRelease{}
 	for _, s := range f.released {
 		r := &thirdPartyRelease{service: s, change: trial.changeOf(s.program), failedBefore: s.users.shareOfFailures(), at: time.Now()}

@@ -89,7 +89,7 @@ func (all *releaseResults) formatTotals() string {
 			bad.add(r)
 		}
 	}
-	return fmt.Sprintf("bad releases: %s\nhealthy releases: %s\nhealthy releases while the prober or a shared proxy fails: %s", bad, healthy, inOutage)
+	return fmt.Sprintf("bad releases: %s\nhealthy releases: %s\nhealthy releases while the prober, a shared proxy or a database fails: %s", bad, healthy, inOutage)
 }
 
 type releaseTotals struct{ back, onlyPaged, neither int }

@@ -35,6 +35,7 @@ type thirdPartyService struct {
 	programVersion string
 	addedToPlan    string // because init missed its probes
 	folder         string
+	database       string // the folder of PostgreSQL's socket
 	output         testkit.Output
 	users          thirdPartyUsers
 	wasAsked       atomic.Bool // what is live
@@ -46,9 +47,9 @@ type thirdPartyService struct {
 }
 
 // startThirdPartyService returns when the program listens with its first settings, and has its data.
-func startThirdPartyService(t *testing.T, name string, p thirdPartyProgram, ports map[string]int) *thirdPartyService {
+func startThirdPartyService(t *testing.T, name string, p thirdPartyProgram, ports map[string]int, database string) *thirdPartyService {
 	t.Helper()
-	s := &thirdPartyService{Name: cmp.Or(p.Service, name), Job: name, Ports: ports, t: t, program: p, folder: t.TempDir()}
+	s := &thirdPartyService{Name: cmp.Or(p.Service, name), Job: name, Ports: ports, t: t, program: p, folder: t.TempDir(), database: database}
 	s.users.address, s.users.requests = fmt.Sprint("127.0.0.1:", ports["front"]), p.Requests
 	s.users.client.Transport = &http.Transport{}
 	t.Cleanup(func() {
@@ -93,6 +94,17 @@ func (s *thirdPartyService) deploy(version string, changes map[string]string) {
 	s.process, s.live = s.startScript(s.fill(s.program.Run, changes), &s.output), version
 }
 
+// waitUntilItListensOrExits also accepts the unused port, to which a mistake may move the program.
+func (s *thirdPartyService) waitUntilItListensOrExits() {
+	s.t.Helper()
+	s.mu.Lock()
+	process := s.process
+	s.mu.Unlock()
+	testkit.ExpectWithin(s.t, testkit.Patience, s.Name+" listens or exits", func() bool {
+		return hasExited(process) || isPortOpen(s.Ports["port"]) || isPortOpen(s.Ports["unused"])
+	})
+}
+
 func (s *thirdPartyService) rollBack() {
 	s.mu.Lock()
 	s.rolledBackAt = time.Now()
@@ -118,7 +130,7 @@ func (s *thirdPartyService) waitUntilItServes() {
 }
 
 func (s *thirdPartyService) fill(text string, changes map[string]string) string {
-	values := map[string]string{"folder": s.folder}
+	values := map[string]string{"folder": s.folder, "database": s.database, "modules": s.program.modulesFolder(s.t)}
 	for name, port := range s.Ports {
 		values[name] = strconv.Itoa(port)
 	}

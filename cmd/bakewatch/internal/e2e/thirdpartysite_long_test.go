@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"os"
@@ -28,10 +29,13 @@ type thirdPartySite struct {
 	realSite
 	Services   []*thirdPartyService
 	ProberPort int
+	// ProxyMetricsPort is 0 unless a program is always behind the proxy.
+	ProxyMetricsPort int
 
 	released      []*thirdPartyService
 	prober, proxy *testProcess
 	prometheus    *realPrometheus
+	database      *testPostgreSQL // nil: no program needs one
 }
 
 // startThirdPartySite returns when all services serve and are probed. Prometheus and the daemon don't run yet.
@@ -43,7 +47,7 @@ func startThirdPartySite(t *testing.T, programs map[string]thirdPartyProgram, tr
 	}
 	f.released = f.Services[:len(trial.Released)]
 	f.addService(neighborService, programs[neighborProgram], false)
-	if trial.Fault.needsProxy() {
+	if trial.Fault.needsProxy() || f.ProxyMetricsPort != 0 {
 		f.startProxy(f.render("haproxy.cfg"))
 	}
 	for _, s := range f.Services {
@@ -59,10 +63,25 @@ func (f *thirdPartySite) addService(name string, p thirdPartyProgram, isBehindPr
 	for _, name := range []string{"port", "front", "metrics", "spare", "unused"} {
 		ports[name] = f.reservePort()
 	}
-	if !isBehindProxy {
+	switch {
+	case p.Proxied:
+		f.ProxyMetricsPort = f.reservePort()
+	case !isBehindProxy:
 		ports["front"] = ports["port"]
 	}
-	f.Services = append(f.Services, startThirdPartyService(f.T, name, p, ports))
+	database := ""
+	if p.Database {
+		database = f.shareDatabase()
+	}
+	f.Services = append(f.Services, startThirdPartyService(f.T, name, p, ports, database))
+}
+
+// shareDatabase starts the site's PostgreSQL for the first program that needs it, and returns the folder of its socket.
+func (f *thirdPartySite) shareDatabase() string {
+	if f.database == nil {
+		f.database = startPostgreSQLOrSkip(f.T)
+	}
+	return f.database.socketFolder
 }
 
 func (f *thirdPartySite) render(name string) string {
@@ -71,7 +90,7 @@ func (f *thirdPartySite) render(name string) string {
 
 func (f *thirdPartySite) startProxy(config string) {
 	f.createOrReplaceDaemonFile("haproxy.cfg", config)
-	isReady := func() bool { return isPortOpen(f.Services[0].Ports["front"]) }
+	isReady := func() bool { return isPortOpen(cmp.Or(f.ProxyMetricsPort, f.Services[0].Ports["front"])) }
 	f.proxy = startTestProcessAndAwaitReady(f.T, isReady, "haproxy", "-db", "-f", filepath.Join(f.Dir, "haproxy.cfg"))
 }
 
@@ -119,6 +138,8 @@ func (f *thirdPartySite) causeFault(fault outageFault) {
 	case proxyReachesNothing:
 		f.proxy.kill()
 		f.startProxy(proxiedServerPattern.ReplaceAllString(f.render("haproxy.cfg"), "server only "+nowhere))
+	case databaseStops:
+		f.database.stop()
 	default:
 		f.Fatalf("there is no fault %q", fault)
 	}

@@ -27,6 +27,7 @@ type userRequest struct {
 	DNS                              string
 	Send, Expect                     string
 	Method, Host, Path, Accept, Body string
+	Headers                          map[string]string
 }
 
 // thirdPartyUsers ask one service, and count how it answers.
@@ -119,6 +120,9 @@ func (u *thirdPartyUsers) fetchPage(ctx context.Context, r userRequest) error {
 	request.Host = r.Host
 	if r.Accept != "" {
 		request.Header.Set("Accept", r.Accept)
+	}
+	for name, value := range r.Headers {
+		request.Header.Set(name, value)
 	}
 	response, err := u.client.Do(request)
 	if err != nil {
