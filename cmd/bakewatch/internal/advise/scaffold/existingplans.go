@@ -35,15 +35,7 @@ func (f Folder) loadExistingPlans() existingPlans {
 	plans, problems := configs.LoadConfiguredPlans(f.Daemon, f.Catalog)
 	existing := existingPlans{brokenFileByService: map[string]string{}}
 	for _, plan := range plans {
-		p := existingPlan{Plan: plan, probes: parseProbeMatchers(plan)}
-		var work struct{ Requests string }
-		for kind, options := range map[string]any{errorRateKind: &p.errorRate, latencyKind: &p.latency, rules.KindWork: &work} {
-			if i := slices.IndexFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.Kind == kind && isOwnRule(r) }); i >= 0 {
-				_ = json.Unmarshal(plan.Rules[i].Options, options) // the loader has encoded them
-			}
-		}
-		p.requestsMetric = metricNameOf(cmp.Or(p.errorRate.RequestsSelector, work.Requests))
-		existing.plans = append(existing.plans, p)
+		existing.plans = append(existing.plans, newExistingPlan(plan))
 	}
 	for _, problem := range problems {
 		var broken struct{ Service string }
@@ -53,6 +45,18 @@ func (f Folder) loadExistingPlans() existingPlans {
 		}
 	}
 	return existing
+}
+
+func newExistingPlan(plan rules.Plan) existingPlan {
+	p := existingPlan{Plan: plan, probes: parseProbeMatchers(plan)}
+	var work struct{ Requests string }
+	for kind, options := range map[string]any{errorRateKind: &p.errorRate, latencyKind: &p.latency, rules.KindWork: &work} {
+		if i := slices.IndexFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.Kind == kind && isOwnRule(r) }); i >= 0 {
+			_ = json.Unmarshal(plan.Rules[i].Options, options) // the loader has encoded them
+		}
+	}
+	p.requestsMetric = metricNameOf(cmp.Or(p.errorRate.RequestsSelector, work.Requests))
+	return p
 }
 
 // isOwnRule is false for rules that only follow from the others.

@@ -23,7 +23,7 @@ func renderGuessedRules(c *survey.Candidate) (text string) {
 	case g.Requests != "":
 		text += renderRule(rules.KindWork, requests)
 	default:
-		text += renderRule(rules.KindInstances, setting{key: "targets", value: quoteTOML("up")})
+		text += renderRule(rules.KindInstances, setting{key: "targets", value: quoteTOML(selectOwnTargets(c))})
 	}
 	if g.Histogram != "" {
 		settings := []setting{{key: "histogram", value: quoteTOML(g.Histogram)}}
@@ -57,6 +57,8 @@ func remarkOnGuess(c *survey.Candidate) (text string) {
 	case c.Preset.ExceptionsPreset != "":
 		text = fmt.Sprintf("# An unhandled exception may count as a success, until the service also has the metrics of preset %q.\n", c.Preset.ExceptionsPreset)
 	case c.HasPreset():
+	case c.Front != nil && g.Errors == "":
+		text = "# The service's own job counts no errors, so those at its proxy are judged.\n"
 	case g.Errors != "":
 		text = "# No preset fits, so the metrics below were chosen by their shape. Make sure that errors counts the service's own failures.\n"
 	case g.Requests != "":
@@ -93,6 +95,8 @@ func summarize(c *survey.Candidate) string {
 		return "behind " + c.Proxy + ", " + c.Guess.Requests + " by its shape, " + describeTraffic(c)
 	case c.Guess.Requests != "":
 		return c.Guess.Requests + " by its shape, " + versions + ", " + describeTraffic(c)
+	case c.Front != nil:
+		return "its instances, " + versions
 	default:
 		return "only its instances, " + versions
 	}

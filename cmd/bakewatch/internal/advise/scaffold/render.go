@@ -22,7 +22,7 @@ const (
 )
 
 // renderPlan leaves out what the preset and the daemon's defaults already say.
-func (f Folder) renderPlan(service survey.Service) string {
+func (f Folder) renderPlan(service survey.Service, frontRules string) string {
 	c, defaults := service.Candidates[0], f.Daemon.PlanDefaults
 	settings := []setting{{key: "service", value: quoteTOML(service.Name), comment: "as in your deployment events"}, {key: "owner", value: quoteTOML(cmp.Or(c.Owner, "unassigned"))}}
 	if c.Owner == "" {
@@ -63,7 +63,7 @@ func (f Folder) renderPlan(service survey.Service) string {
 		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
 	}
 	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) +
-		offerProbes(service.Blackbox) + f.renderRollback() + renderRules(c) + offerRefusals(c) + offerScan(service.Scans)
+		offerProbes(service.Blackbox) + f.renderRollback() + renderRules(c) + frontRules + offerRefusals(c) + offerScan(service.Scans)
 }
 
 // numberedName is that of a thread or a shard, such as orders-0. After a release, it may stand for other work.
@@ -88,8 +88,12 @@ func newIntervalSetting(c *survey.Candidate) setting {
 	return setting{"interval", quoteTOML(rules.Duration(c.ScrapeInterval).String()), "the scrape interval"}
 }
 
-// newMatchSetting keeps those of the earlier matchers that fit the candidate.
 func newMatchSetting(c *survey.Candidate, service string, earlier map[string]string) setting {
+	return setting{key: "select.match", value: formatInlineTable(mergeMatch(c, service, earlier))}
+}
+
+// mergeMatch keeps those of the earlier matchers that fit the candidate.
+func mergeMatch(c *survey.Candidate, service string, earlier map[string]string) map[string]string {
 	match := maps.Clone(c.Match)
 	if value, isSet := match[c.ServiceLabel]; isSet && !canSelect(c, c.ServiceLabel, value, service) { // the plan has another name
 		match[c.ServiceLabel] = promql.EscapeDollars(c.Labels[c.ServiceLabel])
@@ -99,14 +103,17 @@ func newMatchSetting(c *survey.Candidate, service string, earlier map[string]str
 			match[name] = value
 		}
 	}
-	return setting{key: "select.match", value: formatInlineTable(match)}
+	return match
 }
 
 func newVersionSetting(c *survey.Candidate) setting {
 	if len(c.VersionSources) == 0 {
 		return setting{key: "select.version", value: `""`}
 	}
-	v := c.VersionSources[0]
+	return newSettingOfSource(c.VersionSources[0])
+}
+
+func newSettingOfSource(v survey.VersionSource) setting {
 	comment := "now " + rules.JoinAnd(v.LiveVersions)
 	if v.Join == nil {
 		return setting{"select.version", quoteTOML(v.Label), comment}
@@ -119,17 +126,15 @@ func renderRemarks(service survey.Service) string {
 	var text strings.Builder
 	c := service.Candidates[0]
 	text.WriteString(remarkOnGuess(c))
-	if len(c.VersionSources) == 0 && !c.IsOnlyProbed() {
+	if unproven := describeUnprovenVersion(c); unproven != "" {
+		text.WriteString("# A deployment is compared with the time before it, because " + unproven + "\n")
+	} else if len(c.VersionSources) == 0 && !c.IsOnlyProbed() {
 		text.WriteString("# No label tells versions apart, so a deployment is compared with the time before it.\n")
 	}
-	if len(c.VersionSources) == 0 {
-		text.WriteString("# For a first rollback, " + wayBackAdvice + ".\n")
-	} else if v := c.VersionSources[0]; v.HasOutlivedInstances {
-		fmt.Fprintf(&text, "# %s stayed at %s while all instances were replaced. If it stays so, a deployment is compared with the time before it.\n", v.Label, v.LiveVersions[0])
-		text.WriteString("# Put the deployed version or commit into it. Until then, " + wayBackAdvice + ".\n")
-	} else if !v.HasChanged {
-		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
+	if advice := adviseWayBack(c); advice != "" {
+		text.WriteString("# For a first rollback, " + advice + ".\n")
 	}
+	text.WriteString(remarkOnVersionSource(c))
 	if c.Preset.HistogramSelector != "" && !c.HasHistogram {
 		fmt.Fprintf(&text, "# Latency isn't judged: %q has no durations for these series.\n", c.Preset.HistogramSelector)
 	} else if c.HasOnlyMean {
@@ -154,6 +159,30 @@ func renderRemarks(service survey.Service) string {
 	return text.String()
 }
 
+func remarkOnVersionSource(c *survey.Candidate) string {
+	if len(c.VersionSources) == 0 {
+		return ""
+	}
+	var text strings.Builder
+	if v := c.VersionSources[0]; v.HasOutlivedInstances {
+		fmt.Fprintf(&text, "# %s stayed at %s while all instances were replaced. If it stays so, a deployment is compared with the time before it.\n", v.Label, v.LiveVersions[0])
+		text.WriteString("# Put the deployed version or commit into it. Until then, " + wayBackAdvice + ".\n")
+	} else if !v.HasChanged {
+		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
+	}
+	return text.String()
+}
+
+// describeUnprovenVersion returns "" unless the plan leaves out the only version that the service tells.
+func describeUnprovenVersion(c *survey.Candidate) string {
+	if len(c.VersionSources) > 0 || len(c.UnprovenVersions) == 0 {
+		return ""
+	}
+	v := c.UnprovenVersions[0]
+	return fmt.Sprintf("%s wasn't seen to change from %s. If it changes with each deployment, replace the plan's select.version with %s",
+		v.Label, v.LiveVersions[0], newSettingOfSource(v))
+}
+
 // listCandidatesLeftOut returns other series of the same instrumentation, such as those of other namespaces.
 func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
 	best := service.Candidates[0]
@@ -164,6 +193,17 @@ func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
 
 // wayBackAdvice is for a service whose metrics don't say which version ran before.
 const wayBackAdvice = `give the executor live = ["./live.sh"], which prints the running version, or announce with --previous VERSION`
+
+// adviseWayBack returns "" if the metrics show a healthy version to go back to. Only errors that [select] finds can show that.
+func adviseWayBack(c *survey.Candidate) string {
+	switch {
+	case c.Front != nil && c.ErrorsSelector == "":
+		return "announce with --previous VERSION. A person must confirm that rollback"
+	case len(c.VersionSources) == 0:
+		return wayBackAdvice
+	}
+	return ""
+}
 
 // renderRules returns the changes that the preset's rules need. Without data, they don't keep a version from passing.
 func renderRules(c *survey.Candidate) (text string) {

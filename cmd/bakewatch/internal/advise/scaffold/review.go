@@ -114,7 +114,7 @@ func (p existingPlan) addsUp(c, other *survey.Candidate) bool {
 // describeWrongVersionSelection returns "" for what may be right, such as a label of the team's own.
 func describeWrongVersionSelection(s rules.SeriesSelection, c *survey.Candidate) string {
 	switch {
-	case slices.ContainsFunc(c.VersionSources, func(v survey.VersionSource) bool { return usesVersionSource(s, v) }):
+	case slices.ContainsFunc(slices.Concat(c.VersionSources, c.UnprovenVersions), func(v survey.VersionSource) bool { return usesVersionSource(s, v) }):
 		return ""
 	case !tellsVersionsApart(s) && len(c.VersionSources) > 0:
 		return "it tells versions apart"

@@ -45,6 +45,8 @@ type Result struct {
 	File    string `json:"file,omitempty"`
 	// Details are what was found, the proposed changes, or why the service was skipped.
 	Details []string `json:"details,omitempty"`
+	// LeftOut are those of Details about what the service tells, but the plan doesn't read.
+	LeftOut []string `json:"-"`
 }
 
 // WritePlans creates the missing plans, and compares the others with what was found.
@@ -77,7 +79,7 @@ func (f Folder) WritePlans(services []survey.Service) (results []Result) {
 			results = append(results, f.createPlan(f.withSureProbes(service)))
 		default:
 			for _, plan := range plans {
-				results = append(results, f.reviewPlan(plan, service))
+				results = append(results, f.reviewPlanBesideProxy(plan, service))
 			}
 		}
 	}
@@ -101,10 +103,17 @@ func (f Folder) createPlan(service survey.Service) Result {
 	if best.Guess.Histogram != "" && best.HasOnlyMean && f.Daemon.NewRulesMode == rules.ModeShadow { // the rule could judge nothing
 		best.Guess.Histogram, best.HasOnlyMean = "", false
 	}
-	if err := CreateFile(path, f.renderSchemaLine(path)+f.renderPlan(service)); err != nil {
+	frontRules, err := f.renderFrontRules(service)
+	if err != nil {
+		return newSkippedResult(service.Name, err)
+	}
+	if err := CreateFile(path, f.renderSchemaLine(path)+f.renderPlan(service, frontRules)); err != nil {
 		return newSkippedResult(service.Name, err)
 	}
 	summary := summarize(best)
+	if best.Front != nil {
+		summary += "; " + summarizeFront(best.Front)
+	}
 	if environment := f.chooseEnvironment(service); environment != defaultEnvironment {
 		summary += "; announce with --environment " + environment
 	}
@@ -121,10 +130,19 @@ func (f Folder) createPlan(service survey.Service) Result {
 	if len(service.Scans.Repositories) > 0 {
 		details = append(details, "trivy-operator scans its image: to judge that, uncomment the rule security-scan in the plan")
 	}
-	if len(best.VersionSources) == 0 {
-		details = append(details, "for a first rollback, "+wayBackAdvice)
+	if advice := adviseWayBack(best); advice != "" {
+		details = append(details, "for a first rollback, "+advice)
 	}
-	return Result{Service: service.Name, Status: StatusCreated, File: path, Details: details}
+	result := Result{Service: service.Name, Status: StatusCreated, File: path, Details: details}
+	return result.withLeftOut(describeUnprovenVersion(best)).withLeftOut(describeUnreadJob(service.UnreadJob))
+}
+
+func (r Result) withLeftOut(text string) Result {
+	if text != "" {
+		r.LeftOut = append(r.LeftOut, text)
+		r.Details = append(r.Details, text)
+	}
+	return r
 }
 
 // CreateFile writes a new file and its folder. It fails if the name exists, even as a link.

@@ -110,7 +110,7 @@ func (s Service) needsProxy() bool {
 	return s.Candidates[0].ErrorsSelector == "" || s.hasOnlyProbes()
 }
 
-func (s Service) isBehindProxy() bool { return len(s.Candidates) > 0 && s.Candidates[0].Proxy != "" }
+func (s Service) isBehindProxy() bool { return len(s.Candidates) > 0 && s.outermost().Proxy != "" }
 
 // SelectUnavailable returns the answers of a proxy that reaches no backend.
 func (c *Candidate) SelectUnavailable() string {

@@ -63,7 +63,7 @@ type wordConventions struct {
 }
 
 type proxyConventions struct {
-	Labels            []string
+	Labels, Presets   []string
 	Names, Forwarding anchoredPattern
 	Unavailable       string
 

@@ -23,9 +23,9 @@ const maxExamplesPerCandidate, maxProcessesPerVersion = 8, 2
 // readExamples reads a few series for each version. They are those of the processes that were scraped last, so
 // a process that has several versions at once shows up with all of them.
 func (p presetSurvey) readExamples(ctx context.Context, candidates []*Candidate) {
-	versions := p.versionLabels()
 	for n, ago := range lookbacks {
 		p.queryEachCandidate(ctx, p.Now.Add(-ago), candidates, func(b batch) string {
+			versions := slices.Concat(p.versionLabels(), p.namedVersionLabels(b...))
 			return fmt.Sprintf("topk by (%s) (%d, topk by (%s) (%d, topk by (%s) (1, timestamp(%s))))", b.groupingWith(), maxExamplesPerCandidate,
 				b.groupingWith(versions...), maxProcessesPerVersion, b.groupingWith(slices.Concat(versions, conventions.ProcessLabels)...), b.narrow(p.requests))
 		}, addExamples(n))

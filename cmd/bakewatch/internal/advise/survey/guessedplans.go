@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
@@ -35,6 +36,47 @@ func (s Survey) examineGuesses(ctx context.Context, targets []*Candidate) {
 		}
 	}
 	s.examineAlike(ctx, targets)
+	s.preferVersionedDurations(ctx, targets)
+}
+
+// preferVersionedDurations counts requests by their histogram if only that has the version. A failed query costs no plan.
+func (s Survey) preferVersionedDurations(ctx context.Context, targets []*Candidate) {
+	var trials []*Candidate
+	originals := map[*Candidate]*Candidate{}
+	for _, c := range filter(targets, (*Candidate).mayCountByDurations) {
+		trial := c.unexamined()
+		trial.Guess = c.Guess
+		trial.Guess.Requests = c.Guess.Histogram + "_count"
+		trial.statuses = c.inventory.counters[trial.Guess.Requests].statuses
+		trial.Guess.Errors, _ = selectErrors(probe.Selector{Metric: trial.Guess.Requests}, trial.statuses, guessedStatuses)
+		losesErrors := c.Guess.Errors != "" && trial.Guess.Errors == ""
+		if !losesErrors {
+			trials = append(trials, trial)
+			originals[trial] = c
+		}
+	}
+	s.examineAlike(ctx, trials)
+	for _, trial := range trials {
+		if trial.err == nil && trial.hasAnyVersion() {
+			*originals[trial] = *trial
+		}
+	}
+}
+
+// mayCountByDurations is true of a guess without a version, whose histogram counts the same requests again.
+func (c *Candidate) mayCountByDurations() bool {
+	g, count := c.Guess, c.Guess.Histogram+"_count"
+	isSameWork := splitWords(count).subject() == splitWords(g.Requests).subject()
+	isSecondCounter := c.inventory.counters[count] != nil && count != g.Requests
+	return !c.hasAnyVersion() && len(g.MoreErrors) == 0 && isSameWork && isSecondCounter
+}
+
+// unexamined returns a copy that has only what selects the candidate, and its inventory.
+func (c *Candidate) unexamined() *Candidate {
+	return &Candidate{
+		Labels: maps.Clone(c.Labels), ServiceLabel: c.ServiceLabel, Match: maps.Clone(c.Match),
+		serviceName: c.serviceName, inventory: c.inventory, isOwnJob: c.isOwnJob, err: c.err,
+	}
 }
 
 // examineAlike lets guesses with the same metrics share their queries. Either all are behind proxies, or none.

@@ -45,6 +45,8 @@ type Service struct {
 	NoPlanReason string
 	Scans        Scans
 	Blackbox     Blackbox
+	// UnreadJob is the service's own job, if another process counts for the service and that job adds nothing.
+	UnreadJob UnreadJob
 
 	hasNoStatus bool
 }
@@ -68,6 +70,8 @@ type Candidate struct {
 	HasUnversionedHistogram bool
 	// VersionSources has the best first.
 	VersionSources []VersionSource
+	// UnprovenVersions are only offered to people, because they weren't seen to change.
+	UnprovenVersions []VersionSource
 	// ScrapeInterval is 0 if there are too few samples yet.
 	ScrapeInterval    time.Duration
 	RequestsPerSecond float64
@@ -78,6 +82,8 @@ type Candidate struct {
 	// Proxy is the job that counts for the service, if no preset knows it.
 	Proxy        string
 	Applications Applications
+	// Front is what a proxy counts for the service, if a plan reads that beside these series of the service's own job.
+	Front *Candidate
 
 	serviceName string
 	seriesCount float64
@@ -88,6 +94,8 @@ type Candidate struct {
 	err         error
 	// countsExceptions means that another candidate misses errors that this one counts.
 	countsExceptions bool
+	// isOwnJob means that a proxy counts for the service too.
+	isOwnJob bool
 }
 
 // FindServices returns the services that have series now, by name. Parts that can't be read are services with an
@@ -161,6 +169,7 @@ func (s Survey) findByName(ctx context.Context, applications []string) (byName m
 	if len(unreadable) == 0 { // or a guess would stand in for a preset that fits
 		s.addScrapedServices(ctx, byName, targets)
 		s.addApplications(ctx, byName, applications)
+		s.addOwnJobs(ctx, byName, targets)
 	}
 	if errTargets != nil {
 		byName["other jobs"] = Service{Name: "other jobs", NoPlanReason: "they couldn't be listed: " + errTargets.Error()}
@@ -181,7 +190,7 @@ func KeepBusiest(services []Service, limit int) (kept []Service, count int) {
 	isMeasurable := func(s Service) bool { return s.Err == nil && s.NoPlanReason == "" }
 	ranked := filter(services, isMeasurable)
 	slices.SortStableFunc(ranked, func(a, b Service) int {
-		return cmp.Compare(b.Candidates[0].RequestsPerSecond, a.Candidates[0].RequestsPerSecond)
+		return cmp.Compare(b.outermost().RequestsPerSecond, a.outermost().RequestsPerSecond)
 	})
 	return slices.Concat(ranked[:min(limit, len(ranked))], filter(services, func(s Service) bool { return !isMeasurable(s) })), len(ranked)
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/prometheus/common/model"
+
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -46,6 +48,33 @@ func (i instrumentation) versionLabels() (names []string) {
 	return append(names, filter(conventions.VersionLabels, func(name string) bool { return name != i.versionLabel })...)
 }
 
+// namedVersionLabels returns labels such as mlflow_version, which begin like the services or their counter.
+func (i instrumentation) namedVersionLabels(candidates ...*Candidate) (names []string) {
+	if i.preset.IsShared {
+		return nil
+	}
+	names = nameVersionLabels(i.requests.Metric)
+	for _, c := range candidates {
+		names = append(names, nameVersionLabels(c.serviceName)...)
+	}
+	names = filter(names, func(name string) bool { return !slices.Contains(i.versionLabels(), name) })
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// nameVersionLabels returns my_version and my_shop_version for my_shop_http_requests_total. It stops at a word for
+// the work, or for something else that has versions, such as a protocol or a library.
+func nameVersionLabels(name string) (names []string) {
+	prefix := ""
+	for _, word := range splitWords(name) {
+		if (words{word}).namesWork() || shapes.Words.OtherVersions.MatchString(word) {
+			break
+		}
+		prefix += word + "_"
+		names = append(names, prefix+"version")
+	}
+	return filter(names, model.LegacyValidation.IsValidLabelName)
+}
+
 func (i instrumentation) versionJoins() (joins []joinConvention) {
 	if j := i.preset.SeriesSelection.VersionJoin; j != nil {
 		joins = append(joins, joinConvention{Metric: regexp.QuoteMeta(j.MetricName), On: j.SharedLabels, Labels: []string{j.VersionLabel}})
@@ -56,7 +85,7 @@ func (i instrumentation) versionJoins() (joins []joinConvention) {
 	return append(joins, conventions.Joins...)
 }
 
-// findVersionSources prefers sources that were seen to change, and then labels to joins.
+// findVersionSources prefers sources that were seen to change, then the usual labels, then joins, and then named labels.
 func (p presetSurvey) findVersionSources(ctx context.Context, candidates []*Candidate) {
 	for _, c := range candidates {
 		for _, label := range p.versionLabels() {
@@ -70,12 +99,34 @@ func (p presetSurvey) findVersionSources(ctx context.Context, candidates []*Cand
 		p.tryVersionJoin(ctx, filter(candidates, func(c *Candidate) bool { return len(c.examples[0]) > 0 && hasAllLabels(c.examples[0][0], join.On) }), join)
 	}
 	for _, c := range candidates {
+		for _, label := range p.namedVersionLabels(c) {
+			if hasOneValueEach(c.examples[0], label, conventions.ProcessLabels) {
+				c.addVersionSource(VersionSource{Label: label}, c.examples)
+			}
+		}
 		c.VersionSources = slices.Concat(
 			filter(c.VersionSources, func(v VersionSource) bool { return v.HasChanged }),
 			filter(c.VersionSources, func(v VersionSource) bool { return !v.HasChanged }))
+		p.holdBackVersions(c)
 	}
 	p.findConstantLabels(ctx, candidates)
 }
+
+// holdBackVersions wants to see a change where the version may be that of another's program, which stays in a release
+// of settings. A watch that waits for requests with the announced version would then page people.
+func (p presetSurvey) holdBackVersions(c *Candidate) {
+	isUnproven := func(v VersionSource) bool {
+		isNamed := v.Join == nil && slices.Contains(p.namedVersionLabels(c), v.Label)
+		hidesSeries := v.Join == nil || c.Guess.Requests != "" // a join alone doesn't hide up
+		isRiskBesideProxy := c.isOwnJob && hidesSeries
+		needsProof := isNamed || isRiskBesideProxy
+		return needsProof && !v.HasChanged
+	}
+	c.UnprovenVersions = filter(c.VersionSources, isUnproven)
+	c.VersionSources = slices.DeleteFunc(c.VersionSources, isUnproven)
+}
+
+func (c *Candidate) hasAnyVersion() bool { return len(c.VersionSources)+len(c.UnprovenVersions) > 0 }
 
 // findConstantLabels compares today's instances with those of the oldest instant that has any.
 func (p presetSurvey) findConstantLabels(ctx context.Context, candidates []*Candidate) {
