@@ -18,6 +18,7 @@ import (
 // overview has what a replay's report doesn't have.
 type overview struct {
 	Plans     []scaffold.Result
+	Tried     []rules.Plan
 	Checks    []livecheck.LocatedFinding
 	Notes     []string
 	DataStart time.Time // zero: unknown
@@ -28,7 +29,7 @@ type overview struct {
 // AddTo returns the report with an overview, which takes over its notes. A short history shortens its period.
 func (f overview) AddTo(r backtest.Report) backtest.Report {
 	problems, hints := f.describeChecks()
-	unseen := slices.Concat(f.Notes, problems, r.Notes, hints, f.describePlans())
+	unseen := slices.Concat(f.Notes, problems, r.Notes, hints, f.describeGaps(), f.describePlans())
 	if f.DataStart.Sub(r.Period.From) > r.Period.To.Sub(r.Period.From)/10 {
 		r.Period.From = f.DataStart
 	}
@@ -81,6 +82,19 @@ func (f overview) describePlans() []string {
 		case scaffold.StatusProposed:
 			g.add(p.File, details)
 		default:
+			for _, text := range p.LeftOut {
+				g.add(p.Service, text)
+			}
+		}
+	}
+	return g.describe()
+}
+
+func (f overview) describeGaps() []string {
+	var g textGroups
+	for _, p := range f.Tried {
+		for _, gap := range scaffold.ListGaps(p) {
+			g.add(p.Service, gap)
 		}
 	}
 	return g.describe()

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
 
@@ -23,6 +24,27 @@ func TestProblemsComeFirstAndEachHintOnce(t *testing.T) {
 	add(livecheck.LevelUnknown, "c", "no answer", "")
 	want := []string{"c.toml:3: no answer.", "A gap.", "a and b: a metric has no buckets; add some.", "db: no plan: it is down."}
 	if got := f.AddTo(backtest.Report{Notes: []string{"A gap."}}).SummarySections()[0].Lines; !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestWhatAPlanLeavesOutIsListed(t *testing.T) {
+	errorRate, latency := rules.RuleSpec{Kind: "error-rate"}, rules.RuleSpec{Kind: "latency"}
+	f := overview{
+		Plans: []scaffold.Result{{Service: "proxied", Status: scaffold.StatusCreated, LeftOut: []string{"its job isn't read"}}},
+		Tried: []rules.Plan{
+			{Service: "whole", Rules: []rules.RuleSpec{errorRate, latency}, SeriesSelection: rules.SeriesSelection{VersionLabel: "version"}},
+			{Service: "proxied", Rules: []rules.RuleSpec{errorRate}},
+			{Service: "scanned", Rules: []rules.RuleSpec{{Kind: "security-scan", Options: []byte(`{"findings":"found{tag='$version'}"}`)}}},
+		},
+	}
+	want := []string{
+		"proxied and scanned: latency isn't judged, because the plan has no latency rule.",
+		"proxied: the plan doesn't tell versions apart, so a deployment is compared with the time before it.",
+		"scanned: errors aren't judged, because the plan has no error-rate rule.",
+		"proxied: its job isn't read.",
+	}
+	if got := f.AddTo(backtest.Report{}).SummarySections()[0].Lines; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
 }

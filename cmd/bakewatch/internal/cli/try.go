@@ -156,7 +156,7 @@ func (t *trial) checkPlans(ctx context.Context, r *historyReplay) error {
 		plans[i] = lane.plan
 	}
 	checks, forecasts, err := t.checkPlansLive(ctx, r.config, plans, true)
-	t.findings.Checks = checks
+	t.findings.Tried, t.findings.Checks = plans, checks
 	for _, lines := range describeProtection(forecasts) {
 		t.findings.Forecasts = append(t.findings.Forecasts, strings.Join(lines, " "))
 	}
