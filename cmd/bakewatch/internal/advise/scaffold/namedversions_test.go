@@ -35,3 +35,14 @@ func TestALabelThatIsNamedAfterTheApplicationIsItsVersionOnceItHasChanged(t *tes
 	expectText(t, f.readFile("plans/tracking.toml"), `errors = 'mlflow_http_request_duration_seconds_count{status=~"5.."}'`, `kind = "latency"`)
 	expectText(t, formatResults(f.runInit()), "!to change", "!not compared")
 }
+
+func TestAVersionComesBeforeACommitInAnotherMetric(t *testing.T) {
+	t.Parallel()
+	f := newInitFixture(t)
+	f.addTarget("minio", `
+		minio_s3_requests_total{api="getobject"} 9
+		minio_software_commit_info{commit="827004cd6d3da8f49a5320c94ae74ae128156ed6"} 0
+		minio_software_version_info{version="2025-01-20T14-49-07Z"} 0`, 8)
+	f.runInit()
+	expectText(t, f.readFile("plans/minio.toml"), `metric = "minio_software_version_info"`)
+}

@@ -16,6 +16,7 @@ import (
 func (p presetSurvey) tryVersionJoin(ctx context.Context, candidates []*Candidate, join joinConvention) {
 	found := p.readJoinedSeries(ctx, candidates, join)
 	for c, byMetric := range found {
+		known := len(c.VersionSources)
 		for _, metric := range byMetric.rankNames(c.serviceName) {
 			for _, label := range join.listLabels(c, metric, byMetric[metric][0]) {
 				if history := *byMetric[metric]; hasOneValueEach(history[0], label, join.On) {
@@ -23,8 +24,14 @@ func (p presetSurvey) tryVersionJoin(ctx context.Context, candidates []*Candidat
 				}
 			}
 		}
+		// A commit may have a metric of its own, and people announce the version.
+		added := c.VersionSources[known:]
+		isCommit := func(v VersionSource) bool { return !isVersionLabel(v.Label) }
+		copy(added, append(slices.DeleteFunc(slices.Clone(added), isCommit), filter(added, isCommit)...))
 	}
 }
+
+func isVersionLabel(label string) bool { return strings.HasSuffix(label, "version") }
 
 // listLabels returns the labels of a metric's series that may hold the candidate's version.
 func (j joinConvention) listLabels(c *Candidate, metric string, series []map[string]string) []string {
@@ -41,8 +48,7 @@ func (j joinConvention) listLabels(c *Candidate, metric string, series []map[str
 		return j.AnyLabel.MatchString(label) && !splitWords(label).has(shapes.Words.OtherVersions) && !isOfTarget
 	})
 	slices.SortStableFunc(names, func(a, b string) int { return len(a) - len(b) }) // the plainest first
-	isVersion := func(label string) bool { return strings.HasSuffix(label, "version") }
-	return append(filter(names, isVersion), slices.DeleteFunc(names, isVersion)...)
+	return names
 }
 
 // maxSeriesPerInfo is enough to see that a metric lists several versions, such as those of libraries.
