@@ -31,25 +31,38 @@ type point struct {
 	requests, errors float64
 }
 
-// findErrorRule returns the options of the plan's first error rate rule about the service's own series, or none.
-func findErrorRule(plan *rules.Plan) errorrate.Options {
+// proxyRuleName is what init calls the errors at a proxy, beside an application's own job.
+const proxyRuleName = "proxy-error-rate"
+
+// errorRule is zero if the plan has none.
+type errorRule struct {
+	errorrate.Options
+	selection rules.SeriesSelection
+}
+
+// findErrorRule returns the plan's first error rate rule about the service's own series, or else that of its proxy.
+func findErrorRule(plan *rules.Plan) (ofProxy errorRule) {
 	for _, spec := range plan.WithoutGuesses().Rules {
 		if spec.IsAddedErrorRule() { // a target from it would let the plan's other rules roll back where they couldn't
 			continue
 		}
 		var options errorrate.Options
-		if spec.Kind == errorrate.NewRuleKind().Name && spec.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection && json.Unmarshal(spec.Options, &options) == nil {
-			return options
+		switch {
+		case spec.Kind != errorrate.NewRuleKind().Name, json.Unmarshal(spec.Options, &options) != nil:
+		case spec.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection:
+			return errorRule{options, plan.SeriesSelection}
+		case spec.Name == proxyRuleName:
+			ofProxy.Options = options
 		}
 	}
-	return errorrate.Options{}
+	return ofProxy
 }
 
 // buildQuery counts by version, which is in the returned label. Without a label it counts the whole service.
-func (s Search) buildQuery(counter string, window time.Duration) (query rules.Query, label string, ok bool) {
+func (s Search) buildQuery(counter string, selection rules.SeriesSelection, window time.Duration) (query rules.Query, label string, ok bool) {
 	plan, service := s.Watch.Plan, rules.Deployment{Service: s.Watch.Deployment.Service, Environment: s.Watch.Deployment.Environment}
 	selector, errSelector := promql.ParseSelector(counter)
-	scope, errScope := promql.NewSeriesScope(plan.SeriesSelection)
+	scope, errScope := promql.NewSeriesScope(selection)
 	if errSelector != nil || errScope != nil {
 		return query, "", false
 	}
@@ -86,12 +99,12 @@ func (s Search) buildProbeQueries(window time.Duration) (queries []rules.Query) 
 }
 
 // buildQueries returns those of the requests and the failures, or none.
-func (s Search) buildQueries(rule errorrate.Options, window time.Duration) (queries []rules.Query, label string) {
+func (s Search) buildQueries(rule errorRule, window time.Duration) (queries []rules.Query, label string) {
 	if rule.RequestsSelector == "" {
 		return s.buildProbeQueries(window), ""
 	}
-	requests, label, hasRequests := s.buildQuery(rule.RequestsSelector, window)
-	failures, failureLabel, hasFailures := s.buildQuery(rule.ErrorsSelector, window)
+	requests, label, hasRequests := s.buildQuery(rule.RequestsSelector, rule.selection, window)
+	failures, failureLabel, hasFailures := s.buildQuery(rule.ErrorsSelector, rule.selection, window)
 	if !hasRequests || !hasFailures || label != failureLabel {
 		return nil, ""
 	}

@@ -37,3 +37,18 @@ func TestProbesShowThatTheLiveVersionWasHealthy(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsAtTheProxyAreReadWithoutTheJobsSelection(t *testing.T) {
+	plan := &rules.Plan{EvaluationInterval: rules.Duration(15 * time.Second), SeriesSelection: rules.SeriesSelection{LabelMatchers: map[string]string{"job": "$service"}}}
+	s := Search{Watch: &watcher.Watch{Plan: plan, Deployment: rules.Deployment{Service: "shop", Version: "1.1"}}}
+	for name, isRead := range map[string]bool{proxyRuleName: true, "of the database": false} {
+		plan.Rules = []rules.RuleSpec{{
+			Name: name, Kind: "error-rate", PlanSeriesSelectionUse: rules.IgnorePlanSeriesSelection,
+			Options: []byte(`{"errors": "answers{proxy=\"$service\",code=\"5xx\"}", "requests": "answers{proxy=\"$service\"}"}`),
+		}}
+		queries, _ := s.buildQueries(findErrorRule(plan), time.Minute)
+		if isRead != (len(queries) == 2) || isRead && strings.Contains(queries[0].PromQLTemplate, "job") {
+			t.Errorf("%s: %+v", name, queries)
+		}
+	}
+}

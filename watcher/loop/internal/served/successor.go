@@ -38,7 +38,8 @@ func (s Search) checkRecovery(r *reader, q target.Question, cleared target.Recor
 
 // readRequestsByLabel is empty if the series have no version label.
 func (s Search) readRequestsByLabel(r *reader, at time.Time) map[string]float64 {
-	query, label, ok := s.buildQuery(findErrorRule(s.Watch.Plan).RequestsSelector, r.minStep)
+	rule := findErrorRule(s.Watch.Plan)
+	query, label, ok := s.buildQuery(rule.RequestsSelector, rule.selection, r.minStep)
 	if !ok || label == "" {
 		return nil
 	}

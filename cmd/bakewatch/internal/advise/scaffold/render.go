@@ -194,12 +194,10 @@ func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
 // wayBackAdvice is for a service whose metrics don't say which version ran before.
 const wayBackAdvice = `give the executor live = ["./live.sh"], which prints the running version, or announce with --previous VERSION`
 
-// adviseWayBack returns "" if the metrics show a healthy version to go back to. Only errors that [select] finds can show that.
+// adviseWayBack returns "" if the metrics show a healthy version to go back to. A proxy's errors have no version.
 func adviseWayBack(c *survey.Candidate) string {
-	switch {
-	case c.Front != nil && c.ErrorsSelector == "":
-		return "announce with --previous VERSION. A person must confirm that rollback"
-	case len(c.VersionSources) == 0:
+	hasOnlyErrorsAtProxy := c.Front != nil && c.ErrorsSelector == ""
+	if hasOnlyErrorsAtProxy || len(c.VersionSources) == 0 {
 		return wayBackAdvice
 	}
 	return ""
