@@ -93,8 +93,17 @@ func (o *occasion) coldMinutes() (cold []picture.Level) {
 		if excess > most {
 			cold, most = o.minutes[:i+1], excess
 		}
+		if showsWarm(o.minutes[len(cold):i+1], warm, first.Mean()) { // what comes later, such as a backend's restart, is no part of it
+			break
+		}
 	}
 	return cold
+}
+
+// showsWarm needs so many minutes and events that the start's trouble would have shown in them.
+func showsWarm(minutes []picture.Level, warm, cold float64) bool {
+	sum := sumOf(minutes)
+	return len(minutes) >= settledMinutes && sum.Mean() <= warm && cold*sum.Count >= MinRequests
 }
 
 func sumOf(levels []picture.Level) (sum picture.Level) {

@@ -71,7 +71,7 @@ func LearnStart(earlier EarlierStarts) (s UsualStart) {
 	if past == nil {
 		return s
 	}
-	for _, down := range past.Fleet.Downtimes {
+	for _, down := range listStartDowntimes(past) {
 		if down.Mark.IsLikelyStart(down.Duration) {
 			s.Downtime = max(s.Downtime, down.Duration)
 		}

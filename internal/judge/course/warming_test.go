@@ -34,6 +34,16 @@ func TestHabitIsThatOfGoodVersionsWhichGotWarm(t *testing.T) {
 	}
 }
 
+func TestALaterRestartOfABackendIsNoPartOfItsProxysStart(t *testing.T) {
+	start := &picture.Start{Mark: picture.Starting, Minutes: slices.Repeat([]picture.Counts{failing(0)}, 25)}
+	start.Minutes[0], start.Minutes[13] = failing(0.2), failing(0.3)
+	past := &picture.Past{Fleet: picture.FleetPast{Starts: [][]*picture.Start{{start}}}}
+	want := ColdStart{Share: 0.4, Duration: 150 * time.Second}
+	if got := LearnStart(EarlierStarts{Past: past, Counter: CountFailures, WarmShare: 0.01}).Cold; got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestOnlyTheFirstRestartIsAColdStart(t *testing.T) {
 	f := Warming{Counters: []Counter{CountFailures}, Interval: time.Minute, Duration: 3 * time.Minute}
 	for minute := 1; minute <= 30; minute++ {

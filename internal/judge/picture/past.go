@@ -13,6 +13,9 @@ type Past struct {
 	Before *Step
 	// Previous is a later one that has only older instances too, because another deployment came just before; nil: none did.
 	Previous *Step
+	// Seam has the whole service from the last of them that ends before the watch's first step, up to that step. A watch is evaluated
+	// at other instants than its past. It is nil if they are the same, or if it wasn't asked for.
+	Seam *Step
 	// LastHealthy is like Recent, but from before a bad version that filled most of that; nil: none did.
 	LastHealthy []*Step
 	// LastMinutes follow Before by the minute, and have only splits: of other versions or, if nothing tells them apart, of the whole service.
@@ -109,6 +112,13 @@ type FleetPast struct {
 	// Downtimes are how long instances were down that then stayed up.
 	Downtimes               []Downtime
 	StartsErr, DowntimesErr error
+	FirstRun                FirstRun
+}
+
+// FirstRun is the beginning of a service's past, as exact as its rows.
+type FirstRun struct {
+	// ListedAt is when it first had instances, and UpAt when one of them served. StartedAt is of that process; zero: unknown.
+	ListedAt, UpAt, StartedAt time.Time
 }
 
 // UsageRow is what the instances of all versions needed up to an instant. Each figure is 0 if it is unknown.
@@ -154,10 +164,22 @@ func (p *Past) Sleeps() bool {
 	return asleep.Seconds() >= share*max(known, leastPast).Seconds()
 }
 
-// Downtime is the longest of a half hour.
+// Downtimes are read once in a DowntimeStep, for a span that has room for the whole of one.
+const (
+	DowntimeStep = 30 * time.Minute
+	DowntimeSpan = DowntimeStep + MaxDowntime
+)
+
+// Downtime is the longest of the DowntimeSpan up to SeenAt.
 type Downtime struct {
 	Mark     Mark
 	Duration time.Duration
+	SeenAt   time.Time
+}
+
+// Covers reports whether an instant is in that span.
+func (d Downtime) Covers(at time.Time) bool {
+	return !at.After(d.SeenAt) && d.SeenAt.Sub(at) < DowntimeSpan
 }
 
 // The lengths of a Past's parts.
@@ -181,7 +203,9 @@ type Row struct {
 	// Departures are instances that are no longer listed.
 	Departures int
 	// Restarts are of instances, or how often a proxy lost backends.
-	Restarts                 int
+	Restarts int
+	// Starts are instances that came or restarted, and Down those that didn't answer. Coarsen keeps neither.
+	Starts, Down             int
 	HasInstances, AreAllDown bool
 }
 

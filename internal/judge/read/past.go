@@ -225,6 +225,22 @@ func (h *history) readRecent() {
 	})
 }
 
+// readSeam asks for two instants, because a query frontend would round those of a range.
+func (h *history) readSeam(start time.Time) {
+	from := floor(start, h.Interval)
+	if from.Equal(start) {
+		return
+	}
+	s := h.newStream(reading{step: h.Interval, quantities: allQuantities, wanted: whole, readsInstances: true, isPast: true})
+	queries := expand(s.queries)
+	h.passes = append(h.passes,
+		newInstantPass(queries, from, func(results []rules.QueryResult) { s.read(from, results) }),
+		newInstantPass(queries, start, func(results []rules.QueryResult) {
+			s.slots = nil
+			h.past.Seam = s.read(start, results)
+		}))
+}
+
 func (h *history) readLastMinutes() {
 	r := reading{step: time.Minute, quantities: requests | failed | rejected | timed | bucket, divided: cmp.Or(h.groups&others, whole)}
 	h.readSteps(r, h.surelyBefore(), h.deployment.OccurredAt, func(step *picture.Step) { h.past.LastMinutes = append(h.past.LastMinutes, step) })
@@ -274,6 +290,16 @@ func appendRow(rows []picture.Row, step *picture.Step) []picture.Row {
 	for _, i := range step.Fleet.Instances {
 		row.Restarts += len(i.Process.Restarts)
 		row.AreAllDown = row.AreAllDown && i.IsDown
+		if i.IsDown {
+			row.Down++
+		}
+	}
+	row.Starts = row.Restarts
+	followsGap := len(rows) == 0 || !rows[len(rows)-1].HasInstances
+	for _, s := range step.Fleet.Shares {
+		if s.IsNew && !followsGap {
+			row.Starts++
+		}
 	}
 	return append(rows, row)
 }

@@ -23,7 +23,29 @@ const (
 	maxYouthAge = 30 * picture.Day
 )
 
+// noteFirstRun takes the steps in any order.
+func (h *history) noteFirstRun(step *picture.Step) {
+	first := &h.past.Fleet.FirstRun
+	isBefore := func(at time.Time) bool { return at.IsZero() || step.At.Before(at) }
+	if hasData(step) && isBefore(first.ListedAt) {
+		first.ListedAt = step.At
+	}
+	if !isBefore(first.UpAt) {
+		return
+	}
+	if h.Targets == nil && len(step.Proxy.Backends) > 0 {
+		if slices.Max(step.Proxy.Backends) > 0 {
+			first.UpAt = step.At
+		}
+		return
+	}
+	if i := slices.IndexFunc(step.Fleet.Instances, func(i picture.Instance) bool { return !i.IsDown }); i >= 0 {
+		first.UpAt, first.StartedAt = step.At, step.Fleet.Instances[i].Process.StartedAt
+	}
+}
+
 func (h *history) noteStarts(step *picture.Step) {
+	h.noteFirstRun(step)
 	for _, s := range step.Fleet.Shares {
 		if s.IsNew || s.HasRestarted {
 			h.starts = append(h.starts, step.At)
@@ -113,7 +135,7 @@ func (h *history) readYouths(occasions []occasion) {
 
 // readDowntimes asks for how long a series was 0 and then came up. One that flapped was in a crash loop.
 func (h *history) readDowntimes() {
-	const step, resolution, span = 30 * time.Minute, 30 * time.Second, 30*time.Minute + picture.MaxDowntime
+	const step, resolution, span = picture.DowntimeStep, 30 * time.Second, picture.DowntimeSpan
 	var isUp string
 	switch {
 	case len(h.past.Week.List) == 0:
@@ -131,7 +153,7 @@ func (h *history) readDowntimes() {
 	add := func(at time.Time, results []rules.QueryResult) {
 		h.past.Fleet.DowntimesErr = cmp.Or(h.past.Fleet.DowntimesErr, results[0].Err)
 		for _, one := range results[0].Samples {
-			h.past.Fleet.Downtimes = append(h.past.Fleet.Downtimes, picture.Downtime{Mark: h.periods.Mark(at, span), Duration: time.Duration(one.Value) * resolution})
+			h.past.Fleet.Downtimes = append(h.past.Fleet.Downtimes, picture.Downtime{Mark: h.periods.Mark(at, span), Duration: time.Duration(one.Value) * resolution, SeenAt: at})
 		}
 	}
 	end := h.surelyBefore()
