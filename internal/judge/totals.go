@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // lookBeforeRollback is searched for trouble that no watch has counted. The past has steps for that long.
@@ -37,12 +38,20 @@ func (c Config) newMeters(interval time.Duration) meters {
 	return m
 }
 
+// takesOverCount reports whether the meters go on with an incident that began before the watch's first step.
+func (c Config) takesOverCount() bool { return !c.RollbackBeganAt.IsZero() || c.EarlierTotals.IsOpen() }
+
 func (r *Rule) startMeters(past *picture.Past) {
-	if !r.JudgesRequests() || r.counter.IsSet() || r.counter.AreRetries {
+	isOfRefusals := r.Kind == rules.KindWork
+	isOfRequests := r.JudgesRequests() || isOfRefusals
+	if !isOfRequests || r.counter.IsSet() || r.counter.AreRetries {
 		return
 	}
 	m, own := &r.meters, r.meters.terms
 	own.Focus, own.Known = r.judge.Focus(), r.countIn(m.known)
+	if isOfRefusals {
+		own.Focus = picture.Focus{Measure: picture.Rejections}
+	}
 	followsHealthyVersion := past.Before != nil && past.Before.Mark.IsHealthy() && !past.WasBadVersionLive
 	if m.known == nil && followsHealthyVersion && past.Before.At.Before(own.From) { // its rollout may have begun before its event
 		own.From = past.Before.At
@@ -52,7 +61,7 @@ func (r *Rule) startMeters(past *picture.Past) {
 		own.Known, own.EndsWithRecovery = open, true
 		m.ofFixed = serving.NewMeter(own, past)
 	}
-	if !m.badUntil.IsZero() {
+	if !m.badUntil.IsZero() && !isOfRefusals {
 		own.Known, own.EndsWithRecovery, own.From = nil, false, m.badUntil
 		m.ofCutover = serving.NewMeter(own, past)
 	}
@@ -62,6 +71,8 @@ func (r *Rule) countIn(t *serving.Totals) *serving.Count {
 	switch {
 	case t == nil:
 		return nil
+	case r.Kind == rules.KindWork:
+		return t.Refused
 	case r.readsDurations:
 		return t.Slowed
 	}
@@ -74,6 +85,8 @@ func (p *Plan) readTotals(of func(meters) *serving.Meter) *serving.Totals {
 	for _, r := range p.Rules {
 		switch {
 		case r.Group == nil || r.Group.Members[0].Baseline != nil:
+		case r.Kind == rules.KindWork:
+			t.Refused = cmp.Or(t.Refused, of(r.meters).CountReplacing())
 		case r.readsDurations:
 			t.Slowed = cmp.Or(t.Slowed, of(r.meters).Count())
 		default:

@@ -157,6 +157,9 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	case e.NoteTopic == watcher.NoteTopicVersionKeptByVotes:
 		r.KeptBy, r.DecidedAt = describeKeepVote(w.LastVote), cmp.Or(r.DecidedAt, e.At)
 	case e.ServiceRecovered:
+		r.dropTimeToConfirm(w.RollbackEndedAt, e.Evaluations)
+		r.endBreach()
+	case e.Kind == watcher.EntryRollbackVerification && e.Recovery == "" && r.doCountersShowEnd(e.Evaluations):
 		r.endBreach()
 	case e.Recovery.UnlessWorse(e.IsWorse) == serving.Unchanged:
 		r.IsBlameInDoubt = true
@@ -164,6 +167,7 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
 		r.Phase, r.Outcome = watcher.PhaseClosed, cmp.Or(e.Outcome, watcher.OutcomeSuperseded)
 	}
+	r.correctDegradedTime()
 }
 
 // reopen is for a rollback that is decided after the release's watch has ended.

@@ -96,6 +96,7 @@ func (l *LaneHistory) applyLaterNote(e watcher.Entry) {
 	case r == nil:
 	case e.NoteTopic == serving.TopicTotals:
 		r.Totals = e.Totals
+		r.correctDegradedTime()
 	case e.NoteTopic == watcher.NoteTopicFalseAlarm, e.NoteTopic == watcher.NoteTopicAccepted && e.Order != nil:
 		r.conclusions = withRemark(r.conclusions, e.At, e.Text)
 	}
@@ -118,7 +119,11 @@ func (r *Release) computeImpact() []Figure {
 		return nil
 	}
 	totals := cmp.Or(r.Totals, &serving.Totals{})
-	return []Figure{describeCount("Failed requests", totals.Failed, "failed"), describeCount("Slowed requests", totals.Slowed, "took longer than %s")}
+	figures := []Figure{describeCount("Failed requests", totals.Failed, "failed"), describeCount("Slowed requests", totals.Slowed, "took longer than %s")}
+	if totals.Refused != nil {
+		figures = slices.Insert(figures, 1, describeCount("Refused requests", totals.Refused, "were refused or redirected"))
+	}
+	return figures
 }
 
 func describeCount(name string, c *serving.Count, predicate string) Figure {
@@ -191,31 +196,4 @@ func (r *Release) listIncidentSections(zone *time.Location) []Section {
 	return withoutEmptyParts([]Section{
 		{"Timeline", r.listTimeline(zone)}, {"Why it waited", toItems(r.waits)}, {"What people concluded", toItems(r.conclusions)},
 	})
-}
-
-const timelineLayout = "2 Jan 15:04:05"
-
-func (r *Release) listTimeline(zone *time.Location) []Item {
-	span := r.Totals.Span()
-	describe := func(name string, at time.Time, otherwise string) Item {
-		if at.IsZero() {
-			return Item{Name: name, Text: otherwise}
-		}
-		text := at.In(zone).Format(timelineLayout)
-		if !span.From.IsZero() && at.After(span.From) {
-			text += ", " + FormatDuration(at.Sub(span.From)) + " after the onset"
-		}
-		return Item{Name: name, Text: text}
-	}
-	endedAt, withoutEnd := span.To, "Not known"
-	if r.Totals.IsOpen() {
-		endedAt, withoutEnd = time.Time{}, "Not seen. It went on at "+span.To.In(zone).Format(timelineLayout)
-	}
-	return []Item{
-		{Name: "Deployed", Text: r.DeployedAt.In(zone).Format(timelineLayout)},
-		describe("Onset", span.From, "Not known"),
-		describe("Detected", r.DetectedAt, "By no rule"),
-		describe("Decided", r.DecidedAt, "Nothing"),
-		describe("Recovered", endedAt, withoutEnd),
-	}
 }

@@ -92,7 +92,7 @@ func (r *Release) isDisruptionKnown() bool {
 }
 
 func computeDegradedTime(judged []*Release) Figure {
-	f := newFigure("Time degraded", "From the start of a breach to its end, unless something else caused it.", "The rules haven't seen enough to tell.")
+	f := newFigure("Time degraded", "From the start of the harm to its end, unless something else caused it.", "The rules haven't seen enough to tell.")
 	if len(judged) == 0 {
 		return f
 	}

@@ -33,12 +33,12 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 	}{
 		"what is not known names its source":               {newStory(), "frequency: Not known|--committed-at|--planned-at|Add objective|Adoption: Not known|history begins on 1 May"},
 		"frequency is of the time that the history covers": {newStory().after(2*24*60-30, watcher.LaneInput{}), "3.5 a week"},
-		"a rollback is one failure":                        {rolledBack(), "2 deployments, 1 failed|rate: 50%|restore: 8 min|detect: 5 min|decide: 0 s|confirm: 3 min|degraded: 3 min.|disruption: 50%"},
+		"a rollback is one failure":                        {rolledBack(), "2 deployments, 1 failed|rate: 50%|restore: 8 min|detect: 5 min|decide: 0 s|confirm: 3 min|degraded: 1 min.|disruption: 50%"},
 		"votes take time":                                  {newStory().withPlan(ask).deploy("2").breach(5).vote(authority.ChoiceRollBack).recoverByRollback(), "decide: 4 min|restore: 12 min"},
 		"a kept version has not failed":                    {newStory().withPlan(ask).deploy("2").breach(5).vote(authority.ChoiceKeepVersion).breach(21).deploy("3"), "none failed|degraded: 25 min or more"},
 		"a false alarm costs nothing":                      {rolledBack().reportFalseAlarm(), "none failed|restore: Not known|detect: Not known|degraded: 0 s|fixes: 100%"},
 		"an undone rollback has restored nothing": {
-			rolledBack().appendEntry(watcher.Entry{Kind: watcher.EntryNoted, NoteTopic: watcher.NoteTopicRollbackUndone}), "1 failed|restore: Not known|3 min or more",
+			rolledBack().appendEntry(watcher.Entry{Kind: watcher.EntryNoted, NoteTopic: watcher.NoteTopicRollbackUndone}), "1 failed|restore: Not known|1 min or more",
 		},
 		"people finish a failed rollback":            {newStory().deploy("2").breach(5).endRollback(actions.ResultFailed).deploy("1").pass(), "2 deployments, 1 failed|restore: 16 min"},
 		"going back is a failure and no deployment":  {newStory().deploy("2").pass().deploy("1").pass(), "2 deployments, 1 failed|restore: 40 min|confirm: Not known|detect: Not known"},
@@ -70,7 +70,7 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"a flag is no deployment": {
 			newStory().deploy("on", func(d *rules.Deployment) { d.Strategy, d.FeatureFlag = rules.StrategyFeatureToggle, "new" }), "1 deployment,|Switched feature flags",
 		},
-		"the objective gives the budget": {newStory().withPlan(func(p *rules.Plan) { p.Objective = .999 }).deploy("2").breach(5).recoverByRollback(), "used: 6.9%|43 min in 30 days"},
+		"the objective gives the budget": {newStory().withPlan(func(p *rules.Plan) { p.Objective = .999 }).deploy("2").breach(5).recoverByRollback(), "used: 2.3%|43 min in 30 days"},
 		"low adoption degrades nothing": {
 			newStory().withPlan(func(p *rules.Plan) { p.Rules[0].Kind = kindAdoption }).deploy("2").breach(5).recoverByRollback(), "Adoption: 0%|degraded: 0 s",
 		},

@@ -59,6 +59,9 @@ func newReader(source Source, d rules.Deployment, start time.Time, relation pict
 		s.groups = whole
 	}
 	r := &Reader{service: s, history: s.newHistory(), relation: relation, start: start}
+	if source.ReadsSeam && source.Depth > NoPast && relation == (picture.Relation{}) {
+		r.history.stages = append(r.history.stages, func() { r.history.readSeam(start) })
+	}
 	if !start.IsZero() {
 		r.history.stages = append(r.history.stages, r.prime)
 	}

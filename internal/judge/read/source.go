@@ -46,6 +46,8 @@ type Source struct {
 	// Lookback lengthens picture.Past.Recent.
 	Lookback    time.Duration
 	ReadsStarts bool
+	// ReadsSeam asks for picture.Past.Seam.
+	ReadsSeam bool
 	// WeekNeeds get the last day, and return the measure of which they need a week by the minute, or 0.
 	WeekNeeds []func(*picture.Past) picture.Measure
 

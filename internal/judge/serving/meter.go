@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -22,8 +23,15 @@ type Meter struct {
 	calm, rising stretch
 	lastMinute   []stretch
 	hasData      bool
-	// endsWithRecovery is for an earlier release's trouble. What comes after its end is the next one's.
+	edges        edges
+	// empty is the last steps in which no scrape fell.
+	empty stretch
+	// usualDown instances never answer. usualGood is in answers a second.
+	usualDown int
+	usualGood float64
+	// endsWithRecovery is for an earlier release's trouble, which went on at knownUntil. What comes after its end is the next one's.
 	endsWithRecovery bool
+	knownUntil       time.Time
 }
 
 // stretch is some steps in a row.
@@ -37,99 +45,28 @@ func (s stretch) plus(more stretch) stretch {
 	return stretch{s.Plus(more.Level), s.length + more.length, s.unserved + more.unserved, s.hasGaps || more.hasGaps}
 }
 
-// MeterTerms say where a Meter begins.
-type MeterTerms struct {
-	Focus            picture.Focus
-	Interval, Minute time.Duration
-	// Known is what has been counted so far, if anything. Without trouble in it, the meter counts after From.
-	Known            *Count
-	From             time.Time
-	EndsWithRecovery bool
-}
-
-// NewMeter catches up with the past. It returns nil for durations without a bucket that tells slow requests.
-func NewMeter(t MeterTerms, past *picture.Past) *Meter {
-	m := &Meter{interval: t.Interval, minute: t.Minute, at: t.From, endsWithRecovery: t.EndsWithRecovery}
-	m.count.Edge = t.Focus.Edge
-	if t.Known.HadTrouble() {
-		m.count, m.at, m.hasData = *t.Known, t.Known.Until, true
-	}
-	m.Focus = picture.Focus{Measure: picture.Errors}
-	if t.Focus.Measure.IsOfDurations() {
-		m.Focus = picture.Focus{Measure: picture.SlowRequests, Edge: m.count.Edge}
-	}
-	if m.Measure == picture.SlowRequests && m.Edge == 0 {
-		return nil
-	}
-	m.learnUsual(past)
-	m.addMinutesBeforeRecent(past)
-	for _, step := range past.Recent {
-		m.Add(step)
-	}
-	return m
-}
-
-func (m *Meter) learnUsual(past *picture.Past) {
-	m.healthy = m.sumOrdinaryMinutes(past.HealthySteps())
-	if m.count.Usual == nil && m.healthy.Count >= enoughRequests {
-		m.count.Usual = new(m.healthy.Mean())
-	}
-	m.most = addDrift(m.Measure, *cmp.Or(m.count.Usual, new(0.0)))
-}
-
-// sumOrdinaryMinutes leaves out trouble that no watch has marked, such as an outage or a version without an event.
-func (m *Meter) sumOrdinaryMinutes(steps []*picture.Step) (sum picture.Level) {
-	var minutes []picture.Level
-	for chunk := range slices.Chunk(steps, max(1, int(m.minute/m.interval))) {
-		var minute picture.Level
-		for _, step := range chunk {
-			minute = minute.Plus(m.of(Known(&step.Whole)))
-		}
-		if minute.Count > 0 {
-			minutes = append(minutes, minute)
-		}
-	}
-	slices.SortFunc(minutes, func(a, b picture.Level) int { return cmp.Compare(a.Mean(), b.Mean()) })
-	for _, minute := range minutes {
-		if !m.isAbove(minute, addDrift(m.Measure, minutes[len(minutes)/2].Mean())) {
-			sum = sum.Plus(minute)
-		}
-	}
-	return sum
-}
-
-// addMinutesBeforeRecent is for trouble that has gone on for longer than the past has steps.
-func (m *Meter) addMinutesBeforeRecent(past *picture.Past) {
-	if len(past.Recent) == 0 {
-		return
-	}
-	length := past.Minutes.Duration
-	until := past.Recent[0].At.Add(length / 2)
-	for i := range past.Minutes.List {
-		if row := &past.Minutes.List[i]; row.At.Sub(m.at) >= length/2 && row.At.Before(until) {
-			m.add(row.At, stretch{Level: m.of(&row.Counts), length: length, hasGaps: !row.Answers.HasSeries && !row.Durations.HasSeries})
-		}
-	}
-}
-
 // Add takes the steps in order, and passes over those that it has had. It takes nil.
 func (m *Meter) Add(step *picture.Step) {
 	if m == nil || !step.At.After(m.at) {
 		return
 	}
-	s := stretch{Level: m.of(Known(&step.Whole)), length: m.interval}
+	m.add(step.At, m.measure(step, m.interval))
+}
+
+func (m *Meter) measure(step *picture.Step, length time.Duration) stretch {
+	s := stretch{Level: m.of(Known(&step.Whole)), length: length}
 	instances := step.Fleet.Instances
 	hasRestarted := slices.ContainsFunc(instances, func(i picture.Instance) bool { return len(i.Process.Restarts) > 0 })
-	s.hasGaps = step.Whole.Err(m.Measure) != nil || !step.Whole.IsScraped || step.Skipped > 0 || hasRestarted
+	s.hasGaps = step.Whole.Err(m.Measure) != nil || !step.Whole.IsScraped || step.Skipped > 0 || hasRestarted || countDown(step) > m.usualDown
 	isAnyUp := slices.ContainsFunc(instances, func(i picture.Instance) bool { return !i.IsDown || i.PodState == picture.PodReady })
 	if len(instances) > 0 && !isAnyUp && s.Count == 0 && m.Measure == picture.Errors {
-		s.unserved, s.hasGaps = m.interval, true
+		s.unserved, s.hasGaps = length, true
 	}
-	m.add(step.At, s)
+	return s
 }
 
 func (m *Meter) add(at time.Time, s stretch) {
-	if m.endsWithRecovery && !m.isOpen() {
+	if m.endsWithRecovery && at.After(m.knownUntil) && !m.isOpen() {
 		return
 	}
 	if missed := at.Sub(m.at) - s.length; missed > s.length {
@@ -137,7 +74,11 @@ func (m *Meter) add(at time.Time, s stretch) {
 	}
 	m.at, m.hasData = at, m.hasData || s.Count > 0
 	m.lastMinute = append(m.lastMinute[max(0, len(m.lastMinute)+1-max(1, int(m.minute/s.length))):], s)
-	m.rising = m.rising.plus(s)
+	m.rising, m.empty = m.rising.plus(s), m.empty.plus(s)
+	if s.Count > 0 || s.unserved > 0 {
+		m.edges.add(m.empty)
+		m.empty = stretch{}
+	}
 	goesOn := m.count.HadTrouble() && m.calm.Count == 0
 	switch {
 	case s.unserved > 0 && (goesOn || m.rising.unserved > m.minute): // a shorter one may be a restart in place
@@ -158,7 +99,9 @@ func (m *Meter) commit() {
 		added = added.plus(m.calm)
 	} else {
 		c.From = m.at.Add(-added.length)
+		m.edges.begin(added.length)
 	}
+	m.edges.extend(m.at.Sub(c.From))
 	c.Until, c.Bad, c.Requests = m.at, c.Bad+added.Sum, c.Requests+added.Count
 	c.Unserved += rules.Duration(added.unserved)
 	c.HasGaps = c.HasGaps || added.hasGaps
@@ -167,8 +110,8 @@ func (m *Meter) commit() {
 	for _, s := range m.lastMinute {
 		minute = minute.plus(s)
 	}
-	if minute.Count >= course.MinRequests && minute.Mean() > c.Peak {
-		c.Peak, c.PeakAt = minute.Mean(), m.at
+	if minute.Count >= course.MinRequests && min(1, minute.Mean()) > c.Peak {
+		c.Peak, c.PeakAt = min(1, minute.Mean()), m.at
 	}
 }
 
@@ -187,5 +130,28 @@ func (m *Meter) Count() *Count {
 	c := m.count
 	c.Bad, c.Requests, c.IsOpen = math.Round(c.Bad), math.Round(c.Requests), m.isOpen()
 	c.HasGaps = c.HasGaps || !c.HadTrouble() && m.calm.plus(m.rising).hasGaps
+	usual, lasted := *cmp.Or(c.Usual, new(0.0)), c.Until.Sub(c.From)
+	if m.edges.first != nil {
+		c.CalmAtFirst = rules.Duration(m.edges.findCalmPart(m.edges.first, usual, lasted))
+	}
+	if m.edges.last != nil {
+		c.CalmAtLast = rules.Duration(m.edges.findCalmPart(m.edges.last, usual, lasted))
+	}
 	return &c
+}
+
+// CountReplacing is Count for refusals. It returns nil unless they took the place of good answers, as a scanner's don't.
+func (m *Meter) CountReplacing() *Count {
+	c := m.Count()
+	if !c.HadTrouble() {
+		return nil
+	}
+	added, isKnown := c.BeyondUsual()
+	expected := m.usualGood * c.Until.Sub(c.From).Seconds()
+	lost := expected - (c.Requests - c.Bad)
+	// Clients that try again make more refusals than there were good answers.
+	if !isKnown || added < guard.MinHarmEvents || lost < min(mostPart*added, halfPart*expected) {
+		return nil
+	}
+	return c
 }

@@ -16,6 +16,8 @@
 //	pauses.go      trouble that comes and goes
 //	totals.go      what an incident has cost
 //	meter.go       how that is counted
+//	meterstart.go  where the count begins, or goes on
+//	edges.go       when it began and ended between two scrapes
 package serving
 
 import (

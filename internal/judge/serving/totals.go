@@ -13,13 +13,18 @@ type Totals struct {
 	// Failed and Slowed are nil if no rule has counted them.
 	Failed *Count `json:"failed,omitempty"`
 	Slowed *Count `json:"slowed,omitempty"`
+	// Refused is nil unless refusals or redirects have replaced good answers.
+	Refused *Count `json:"refused,omitempty"`
 }
 
 // Count is one measure from the onset of its trouble to the end. Without a From, it has had none.
 type Count struct {
 	From  time.Time `json:"from,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// Bad of the Requests failed, or took longer than Edge seconds.
+	// The steps at both ends were without the trouble for about so long.
+	CalmAtFirst rules.Duration `json:"calm_at_first,omitempty"`
+	CalmAtLast  rules.Duration `json:"calm_at_last,omitempty"`
+	// Bad of the Requests failed, were refused, or took longer than Edge seconds.
 	Bad      float64 `json:"bad"`
 	Requests float64 `json:"requests"`
 	Edge     float64 `json:"slower_than,omitempty"`
@@ -61,7 +66,7 @@ func (c *Count) EstimateLost() (requests float64, isKnown bool) {
 
 func (t *Totals) listTroubled() (all []*Count) {
 	t = cmp.Or(t, &Totals{})
-	for _, c := range []*Count{t.Failed, t.Slowed} {
+	for _, c := range []*Count{t.Failed, t.Slowed, t.Refused} {
 		if c.HadTrouble() {
 			all = append(all, c)
 		}
@@ -69,17 +74,29 @@ func (t *Totals) listTroubled() (all []*Count) {
 	return all
 }
 
-// Span is zero if no trouble was measured.
-func (t *Totals) Span() (span rules.TimeRange) {
+// Span has all steps with trouble. It is zero if none was measured.
+func (t *Totals) Span() rules.TimeRange {
+	return t.join(func(c *Count) rules.TimeRange { return rules.TimeRange{From: c.From, To: c.Until} })
+}
+
+// Harm is the part of Span in which users had the trouble.
+func (t *Totals) Harm() rules.TimeRange {
+	return t.join(func(c *Count) rules.TimeRange {
+		return rules.TimeRange{From: c.From.Add(time.Duration(c.CalmAtFirst)), To: c.Until.Add(-time.Duration(c.CalmAtLast))}
+	})
+}
+
+func (t *Totals) join(spanOf func(*Count) rules.TimeRange) (all rules.TimeRange) {
 	for _, c := range t.listTroubled() {
-		if span.From.IsZero() || c.From.Before(span.From) {
-			span.From = c.From
+		span := spanOf(c)
+		if all.From.IsZero() || span.From.Before(all.From) {
+			all.From = span.From
 		}
-		if c.Until.After(span.To) {
-			span.To = c.Until
+		if span.To.After(all.To) {
+			all.To = span.To
 		}
 	}
-	return span
+	return all
 }
 
 // IsOpen reports whether any trouble went on when it was last counted.
@@ -105,7 +122,7 @@ func (t *Totals) Closed() *Totals {
 		copied.IsOpen = false
 		return &copied
 	}
-	return &Totals{closed(t.Failed), closed(t.Slowed)}
+	return &Totals{closed(t.Failed), closed(t.Slowed), closed(t.Refused)}
 }
 
 // Or takes each count from those that have come further. A meter may still be catching up after a restart.
@@ -114,10 +131,14 @@ func (t *Totals) Or(earlier *Totals) *Totals {
 		return cmp.Or(t, earlier)
 	}
 	further := func(c, earlier *Count) *Count {
-		if c == nil || earlier != nil && earlier.Until.After(c.Until) {
+		if c == nil || earlier == nil {
+			return cmp.Or(c, earlier)
+		}
+		isCountedAnew := c.HadTrouble() && !c.IsOpen && c.Bad >= earlier.Bad // on other instants, its end may be a little earlier
+		if earlier.Until.After(c.Until) && !isCountedAnew {
 			return earlier
 		}
 		return c
 	}
-	return &Totals{further(t.Failed, earlier.Failed), further(t.Slowed, earlier.Slowed)}
+	return &Totals{further(t.Failed, earlier.Failed), further(t.Slowed, earlier.Slowed), further(t.Refused, earlier.Refused)}
 }
