@@ -50,6 +50,7 @@ var editionRows = []editionRow{
 	{"2027", inPlan, "pace", "quick"},
 	{"2027", inPlan, "merge_rules", true},
 	{"2027", inPlan, "max_decides", true},
+	{"2027", inPlan, "refusals_roll_back", true},
 	{"2027", inPlan, "page_on_harm", true},
 	{"2027", inPlan, "page_once", true},
 	{"2027", inPlan, "wait_for_instances", true},

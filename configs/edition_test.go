@@ -22,7 +22,7 @@ const edition2026, edition2027 = "edition = '2026'\n", "edition = '2027'\n"
 var formerDefaults = map[string]string{
 	"pace": `"patient"`, "merge_rules": "false", "max_decides": "false", "new_only": "false", "ask_without_old_scan": "false", "guard_ready": "false",
 	"page_on_harm": "false", "page_once": "false", "messages": `"all"`, "alert_on_rollback": "false", "name_by_severity": "false", "keep_outage_critical": "false",
-	"wait_for_instances": "false", "watch_from_start": "false",
+	"wait_for_instances": "false", "watch_from_start": "false", "refusals_roll_back": "false",
 }
 
 // editionFiles has a place for the key of each row.

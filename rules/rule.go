@@ -257,6 +257,8 @@ type RuleSpec struct {
 	IsLimitOverWindow bool `json:"max_over_window,omitempty"`
 	// MaxDecides is the plan's max_decides, for a rule on errors or latency that has a max.
 	MaxDecides bool `json:"max_decides,omitempty"`
+	// RefusalsRollBack is the plan's refusals_roll_back, for a rule of the kind work.
+	RefusalsRollBack bool `json:"refusals_roll_back,omitempty"`
 	// MaxFor and MaxMinRequests are the for and min_requests of a test. Older builds refuse those in their usual places.
 	MaxFor         Duration `json:"max_for,omitempty"`
 	MaxMinRequests int      `json:"max_min_requests,omitempty"`

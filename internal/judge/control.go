@@ -85,7 +85,8 @@ func shareControl(c *guard.Case, shown course.Control) {
 // readControl returns what is known about trouble that goes on, and when that began.
 func (j judged) readControl(release course.Release) (shown course.Control, onset time.Time) {
 	r := j.rule
-	if r.Group == nil || r.Group.controls == nil || !r.JudgesRequests() || r.IsShadow || !j.isMeasured() {
+	isOfRequests := r.JudgesRequests() || r.claimsRefusals()
+	if r.Group == nil || r.Group.controls == nil || !isOfRequests || r.IsShadow || !j.isMeasured() {
 		return shown, onset
 	}
 	defer panics.Recover(j.leaveCauseUnknown)

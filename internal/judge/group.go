@@ -87,6 +87,7 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 			g.source.Depth--
 		}
 		g.controls, g.source.DividesOthers = c.Controls, c.Controls != nil
+		g.source.ReadsSeam = c.takesOverCount()
 		g.Reader, g.Depth = read.NewReader(*g.source, d, start), g.source.Depth
 		g.deployedAt, g.isFix = d.OccurredAt, d.Labels["fixes"] != ""
 		g.isOfProxy = g.source.Healthy != nil || g.source.Unavailable != nil
@@ -233,7 +234,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 	e.PromQL = r.Group.Reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)
 	r.addLatency(step)
-	if g := r.Group; r.JudgesRequests() || g.isOfProxy {
+	if g := r.Group; r.JudgesRequests() || g.isOfProxy || r.doRefusalsRollBack {
 		g.book.Add(g.withoutControl(step), slices.ContainsFunc(g.Members, (*Rule).doubtsVersion))
 	}
 }

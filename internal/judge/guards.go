@@ -158,6 +158,9 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	if f.Witness != nil {
 		f.Witness.Testify(c)
 	}
+	if r.Group != nil && c.Measure == picture.Rejections {
+		r.Group.testifyRefusals(c)
+	}
 	if r.Group != nil && c.AtMax.Window > 0 {
 		r.Group.book.TestifyAtMax(&c.Account, f.Focus.Route)
 	}
@@ -237,7 +240,7 @@ const doubtingEValue = 10
 // doubtsVersion reports whether the last evaluation may grow into a claim.
 func (r *Rule) doubtsVersion() bool {
 	test := r.Last.SequentialTest
-	return r.Last.Verdict == rules.VerdictBreached || r.Last.Sign == rules.SignColdStart || r.isHeldByControl(&r.Last) ||
+	return r.Last.Verdict == rules.VerdictBreached || r.suspectsRefusals() || r.Last.Sign == rules.SignColdStart || r.isHeldByControl(&r.Last) ||
 		test != nil && test.EValue >= doubtingEValue
 }
 

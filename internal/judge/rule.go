@@ -63,6 +63,8 @@ type Rule struct {
 	placeholder      string  // see rules.RuleSpec.ForeignPlaceholder
 	hasTest          bool    // it takes a share of the plan's false alarms
 	lastEValue       float64 // at the last verdict
+
+	doRefusalsRollBack bool
 }
 
 // StartRule starts a rule by itself. That is enough for a plain limit, but only Plan.Combine lets a test prove a breach.
@@ -139,6 +141,8 @@ func newRule(spec rules.RuleSpec) *Rule {
 		mayRollBack:      min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded,
 		mayPage:          spec.EnforcementMode != rules.ModeShadow && spec.Severity != rules.SeverityInfo,
 		warmUp:           time.Duration(spec.WarmUpDuration),
+
+		doRefusalsRollBack: spec.RefusalsRollBack,
 	}
 }
 

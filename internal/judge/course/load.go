@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // aroundOnsetMinutes on each side are compared.
@@ -18,7 +19,7 @@ func (v *view) describeLoad(controls control.Runs) Load {
 	l := Load{
 		Before:  v.steadyFlow(earlier.last(aroundOnsetMinutes * v.minute)),
 		AtOnset: v.steadyFlow(trouble.first(aroundOnsetMinutes * v.minute)),
-		Now:     flowOf(v.now),
+		Now:     v.flowOf(v.now),
 		Usual:   v.past.peakRate,
 	}
 	l.RoseAt = findRise(append(earlier, trouble...), (l.Usual+l.Now.Rate())/2)
@@ -39,9 +40,23 @@ func flowOf(ps periods) Flow {
 	return Flow{Requests: sum.requests(), Failed: float64(sum.failed), Span: ps.span()}
 }
 
+// lostOf returns the refusals for a claim about those, and otherwise the failures.
+func (v *view) lostOf(t tally) float32 {
+	if v.kind == picture.Rejections {
+		return t.refused
+	}
+	return t.failed
+}
+
+func (v *view) flowOf(ps periods) Flow {
+	flow := flowOf(ps)
+	flow.Failed = float64(v.lostOf(ps.sum(ofWhole)))
+	return flow
+}
+
 // steadyFlow goes by the median of whole minutes. Parts of one have uneven numbers of scrapes, and a restart loses some counts.
 func (v *view) steadyFlow(ps periods) Flow {
-	flow := flowOf(ps)
+	flow := v.flowOf(ps)
 	var rates []float64
 	for ps.span() >= v.minute {
 		minute := ps.last(v.minute)
@@ -78,7 +93,7 @@ func findRise(ps periods, rate float64) (at time.Time) {
 func (v *view) addKnownRoutes(l *Load) {
 	isKnown := map[route]bool{}
 	for _, c := range v.past.usual.routes {
-		if c.key.name != "" && c.answers > c.failed {
+		if c.key.name != "" && c.answers > v.lostOf(c.tally) {
 			isKnown[c.key] = true
 		}
 	}
@@ -86,7 +101,7 @@ func (v *view) addKnownRoutes(l *Load) {
 		return sumCells(p.routes, func(r route) bool { return !r.isOld && !isKnown[r] })
 	})
 	if len(isKnown) > 0 {
-		l.IsOffKnownRoutes = 2*elsewhere.failed > v.now.sum(ofVersion).failed
+		l.IsOffKnownRoutes = 2*v.lostOf(elsewhere) > v.lostOf(v.now.sum(ofVersion))
 		l.IsOnKnownRoutes = !l.IsOffKnownRoutes
 	}
 }

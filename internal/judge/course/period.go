@@ -12,13 +12,14 @@ import (
 type tally struct {
 	answers, failed, unavailable float32
 	timed, seconds               float32
-	bucketed                     float32
+	refused, bucketed            float32
 	above                        []float32 // each of Book.edges, up to the last that any request is above
 }
 
 func (b *Book) tally(c *picture.Counts) tally {
 	a, d := &c.Answers, &c.Durations
 	t := tally{answers: float32(a.All + a.FailedAtCallers), failed: float32(max(a.Failed, a.Unavailable) + a.FailedAtCallers), unavailable: float32(a.Unavailable + a.FailedAtCallers)}
+	t.refused = float32(a.Rejected)
 	if d.Seconds > 0 {
 		t.timed, t.seconds = float32(d.Count), float32(d.Seconds)
 	}
@@ -40,6 +41,7 @@ func (t *tally) add(more tally) {
 	t.answers += more.answers
 	t.failed += more.failed
 	t.unavailable += more.unavailable
+	t.refused += more.refused
 	t.timed += more.timed
 	t.seconds += more.seconds
 	t.bucketed += more.bucketed
@@ -58,6 +60,10 @@ type measure func(tally) picture.Level
 
 func failures(t tally) picture.Level {
 	return picture.Level{Sum: float64(t.failed), Count: float64(max(t.answers, t.failed))}
+}
+
+func refusals(t tally) picture.Level {
+	return picture.Level{Sum: float64(t.refused), Count: float64(max(t.answers, t.refused))}
 }
 
 func meanDuration(t tally) picture.Level {

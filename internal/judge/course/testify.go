@@ -33,7 +33,7 @@ type view struct {
 	trouble, now periods
 }
 
-// Testify takes the measure of a claim about errors or durations everywhere. It keeps the claim's Usual, if that is known.
+// Testify takes the measure of a claim about errors, refusals or durations everywhere. It keeps the claim's Usual, if that is known.
 // A route is named as in the picture; empty: the claim is about all requests.
 func (b *Book) Testify(c *Account, routeName string) {
 	v := b.newView(c, routeName)
@@ -66,7 +66,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	}
 	c.Instances = v.listInstances()
 	v.describeOld(c)
-	c.Old.FailsRequests = v.kind.IsOfDurations() && failures(v.trouble.sum(ofOld)).Mean() >= TroubledShare/2
+	c.Old.FailsRequests = v.kind != picture.Errors && failures(v.trouble.sum(ofOld)).Mean() >= TroubledShare/2
 	v.describeControl(c, episodes[1:])
 	c.Load = v.describeLoad(c.Release.Controls)
 }
@@ -78,6 +78,8 @@ func (b *Book) newView(c *Account, routeName string) *view {
 	switch {
 	case c.Measure == picture.Errors:
 		v.measure = failures
+	case c.Measure == picture.Rejections:
+		v.measure = refusals
 	case c.Measure == picture.MeanDuration:
 		v.measure = meanDuration
 	case c.Measure == picture.SlowRequests && edge >= 0:

@@ -78,6 +78,9 @@ func (t *Track) Troubles() (all []Trouble) {
 	s := t.series()
 	for _, e := range s.findRises(0, len(s.Points)) {
 		e.end = s.EndOf(e.scale, e.end) // it goes on through a worse one
+		if t.Measure == picture.Rejections && !s.replacesGoodAnswers(e) {
+			continue
+		}
 		found := Trouble{Usual: e.scale.Usual, Since: t.ends[e.begin].Add(-t.Step)}
 		after := s.Points[e.end:]
 		soon := after[:min(len(after), nowMinutes*StepsPerMinute)]
@@ -95,6 +98,19 @@ func (t *Track) FallAt(at time.Time) float64 {
 	const steps = nowMinutes * StepsPerMinute
 	i, _ := slices.BinarySearchFunc(t.ends, at.Add(t.Step), time.Time.Compare)
 	return t.points[max(0, i-steps):i].Sum().Mean() - t.points[i:min(len(t.points), i+steps)].Sum().Mean()
+}
+
+// replacesGoodAnswers is false for a few refusals, and for those that come on top of the users' requests, such as a scanner's.
+func (s Series) replacesGoodAnswers(e episode) bool {
+	before, during := s.Points[:e.begin].last(searchMinutes*s.Minute).Sum(), s.during(e)
+	if before.Span == 0 || e.scale.Trouble-e.scale.Usual < TroubledShare {
+		return false
+	}
+	perSecond := func(count float64, of Point) float64 { return count / of.Span.Seconds() }
+	good := perSecond(before.Count-before.Sum, before)
+	lost := good - perSecond(during.Count-during.Sum, during)
+	added := perSecond(during.Sum, during) - perSecond(before.Sum, before)
+	return 2*lost >= min(added, good)
 }
 
 // measureEnd takes the worse of a short and a long time, so that neither a lull nor a slow beginning hides the trouble.

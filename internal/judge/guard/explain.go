@@ -87,6 +87,8 @@ func (c *Case) describeHarm() string {
 		return fmt.Sprintf("%s of %s %s %s in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), c.Counter.Metric, c.Counter.Verb(), phrase.Minutes(c.Load.Now.Span))
 	case c.Measure == picture.Errors && c.Load.Now.Failed > 0:
 		return fmt.Sprintf("%s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), phrase.Minutes(c.Load.Now.Span))
+	case c.Measure == picture.Rejections && c.Load.Now.Failed > 0:
+		return fmt.Sprintf("%s of the service's %s requests were refused in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), phrase.Minutes(c.Load.Now.Span))
 	case c.MeanDelay != nil && *c.MeanDelay >= FeltDelay:
 		return fmt.Sprintf("Users wait about %s longer on average.", formatMean(picture.MeanDuration, c.MeanDelay.Seconds()))
 	case c.Delay != nil:
@@ -159,6 +161,8 @@ func describeLevel(m picture.Measure, of picture.OwnCounter, edge float64, l pic
 	switch m {
 	case picture.Errors:
 		return fmt.Sprintf("%s (%s)", of.Describe(mean), counts)
+	case picture.Rejections:
+		return fmt.Sprintf("%s of requests are refused or redirected (%s)", mean, counts)
 	case picture.SlowRequests:
 		return fmt.Sprintf("%s of requests take over %s (%s)", mean, FormatEdge(edge), counts)
 	case picture.MeanDuration:

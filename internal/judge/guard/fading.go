@@ -21,7 +21,7 @@ func fading(c *Case) *Limit {
 	switch {
 	case c.isStartGrave():
 		wait = min(wait, c.minutes(graveWaitMinutes))
-	case c.Measure == picture.Errors && c.Release.Pace == pace.Quick:
+	case c.Measure.IsOfAnswers() && c.Release.Pace == pace.Quick:
 		reach = Watch
 	}
 	if c.hasFadedFrom(c.Course.First) || c.hasFadedFrom(c.Course.Opening) {
@@ -32,7 +32,7 @@ func fading(c *Case) *Limit {
 }
 
 func (c *Case) isStartGrave() bool {
-	return c.Measure == picture.Errors && c.Course.Latest.Mean() >= GraveShare
+	return c.Measure.IsOfAnswers() && c.Course.Latest.Mean() >= GraveShare
 }
 
 // hasFadedFrom reports whether next to none of a level is left.
@@ -55,7 +55,7 @@ func (c *Case) fallsByTheMinute() bool {
 		return false
 	}
 	earlier := k.Earlier
-	if c.hasFadedFrom(k.First) && k.FadingBy == picture.Errors && k.Latest.Sum < course.MinBadEvents { // so few can't show whether they still fall
+	if c.hasFadedFrom(k.First) && k.FadingBy.IsOfAnswers() && k.Latest.Sum < course.MinBadEvents { // so few can't show whether they still fall
 		earlier = k.First
 	}
 	return c.falls(earlier, k.Latest) && fellClearly(k.FadingBy, k.First, k.Latest)
@@ -64,7 +64,7 @@ func (c *Case) fallsByTheMinute() bool {
 // fallsOverItsLife is for errors that single minutes say too little about: the very first ones, and a thin tail.
 func (c *Case) fallsOverItsLife() bool {
 	k := &c.Course
-	if c.Measure != picture.Errors || k.Last.Count == 0 || c.isStartGrave() {
+	if !c.Measure.IsOfAnswers() || k.Last.Count == 0 || c.isStartGrave() {
 		return false
 	}
 	fellFrom := func(earlier picture.Level) bool {

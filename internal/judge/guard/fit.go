@@ -57,6 +57,9 @@ func (c *Case) followsDependency(n Neighbor) bool {
 	if !n.Tie.IsDependency || n.isBrokenByOurRelease() {
 		return false
 	}
+	if n.Measure == picture.Rejections && c.mayHaveBroken(n) { // the version may send it bad requests
+		return false
+	}
 	longest := c.minutes(hiddenMinutes)
 	if c.beganWithRelease() {
 		longest = c.minutes(copedMinutes + sameMomentMinutes)
@@ -68,7 +71,7 @@ func (c *Case) followsDependency(n Neighbor) bool {
 func (c *Case) canComeFrom(n Neighbor) bool {
 	switch {
 	case n.Measure == picture.MissingRequests: // a broken caller sends no requests either
-		stillCalls := !c.beganWithRelease() && (c.Measure == picture.Errors || c.Measure.IsOfDurations())
+		stillCalls := !c.beganWithRelease() && (c.Measure.IsOfAnswers() || c.Measure.IsOfDurations())
 		return n.rise() >= hangingShare && (stillCalls || c.beganLaterThan(n))
 	case c.hasSymptom(n.Measure), n.Level.Count <= 0:
 		return c.isAsLarge(n)
@@ -89,7 +92,9 @@ func (c *Case) isSharedBy(n Neighbor) bool {
 		return false
 	}
 	hasLikeSize := c.isAsLarge(n) || c.hasSpreadFrom(n)
-	return c.hasSymptom(n.Measure) && c.hasLikeOnset(n) && hasLikeSize
+	isOtherFace := c.losesAnswersLike(n.Measure) && !c.mayHaveBroken(n)
+	hasLikeSymptom := c.hasSymptom(n.Measure) || isOtherFace
+	return hasLikeSymptom && c.hasLikeOnset(n) && hasLikeSize
 }
 
 // hasSpreadFrom reports whether a run of failures met another service first, and then a version that had done well.
@@ -99,7 +104,7 @@ func (c *Case) hasSpreadFrom(n Neighbor) bool {
 	if !c.HasCourse() {
 		clean = c.Since.Sub(c.Release.DeployedAt)
 	}
-	return n.Measure == picture.Errors && n.rise() >= course.TroubledShare && c.beganLaterThan(n) && clean >= c.minutes(cleanMinutes)
+	return n.Measure.IsOfAnswers() && n.rise() >= course.TroubledShare && c.beganLaterThan(n) && clean >= c.minutes(cleanMinutes)
 }
 
 func (c *Case) beganLaterThan(n Neighbor) bool {
@@ -122,7 +127,8 @@ func (c *Case) followsDeployment(d Deployment) bool {
 
 // LikeMeasures returns those by which another service would show the claim's symptom.
 func (c *Case) LikeMeasures() []picture.Measure {
-	return slices.DeleteFunc([]picture.Measure{picture.Errors, picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.InstancesDown}, func(m picture.Measure) bool { return !c.hasSymptom(m) })
+	read := []picture.Measure{picture.Errors, picture.Rejections, picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.InstancesDown}
+	return slices.DeleteFunc(read, func(m picture.Measure) bool { return !c.hasSymptom(m) && !c.losesAnswersLike(m) })
 }
 
 func (c *Case) hasSymptom(m picture.Measure) bool {
@@ -136,6 +142,12 @@ func (c *Case) Onsets() []time.Time {
 
 func (c *Case) beganWithRelease() bool {
 	return c.CameWithVersion() && c.Since.Sub(c.Release.DeployedAt) <= c.minutes(likeOnsetMinutes)
+}
+
+// beganYoung reports whether the trouble began with the version's first work, or in the first minutes after its deployment.
+func (c *Case) beganYoung() bool {
+	isFromFirstWork := c.HasCourse() && c.CameWithVersion()
+	return isFromFirstWork || c.Since.Sub(c.Release.DeployedAt) <= c.minutes(likeOnsetMinutes)
 }
 
 // CameWithRollout reports whether the trouble began with the deployment's first work, neither earlier nor later.

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -36,6 +37,7 @@ func TestWhoCanExcuse(t *testing.T) {
 		"one stranger":                         {Neighbor{}, 1, ours},
 		"two strangers":                        {Neighbor{}, 2, shared},
 		"one that was deployed earlier":        {Neighbor{IsWatched: true}, 1, shared},
+		"two that are going back":              {Neighbor{IsWatched: true, IsGoingBack: true}, 2, ours},
 		"callers":                              {Neighbor{Tie: Tie{IsCaller: true}}, 9, ours},
 		"a few bad releases":                   {Neighbor{IsWatched: true, HasBadRelease: true}, 3, ours},
 		"too many for bad releases":            {Neighbor{IsWatched: true, HasBadRelease: true}, 4, shared},
@@ -93,7 +95,7 @@ func TestTroubleElsewhereThatDoesNotFitChangesNothing(t *testing.T) {
 		for i := range c.Neighbors {
 			n := &c.Neighbors[i]
 			n.Tie.IsDependency = r.IntN(2) == 0
-			switch r.IntN(5) {
+			switch r.IntN(6) {
 			case 0:
 				n.Since = n.Since.Add(minutes(3))
 			case 1:
@@ -102,12 +104,33 @@ func TestTroubleElsewhereThatDoesNotFitChangesNothing(t *testing.T) {
 				n.Level.Sum *= r.Float64() / 5
 			case 3:
 				n.EndedAt = c.At.Add(-minutes(3))
+			case 4: // the same symptom, but the version has had it from its first request, and they didn't fail first
+				n.Tie, n.Measure = Tie{}, []picture.Measure{picture.Rejections, picture.InstancesDown, picture.Crashes}[r.IntN(3)]
 			default:
-				n.Tie, n.Measure = Tie{}, []picture.Measure{picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.InstancesDown, picture.Crashes, picture.Alerts}[r.IntN(6)]
+				n.Tie, n.Measure = Tie{}, []picture.Measure{picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.Alerts}[r.IntN(4)]
 			}
 		}
 		if limits := Weigh(c).Limits; len(limits) > 0 {
 			t.Errorf("seed %d: %s", seed, limits[0].Reason)
+		}
+	}
+}
+
+func TestLostAnswersOfAnyKindAreOneSymptom(t *testing.T) {
+	t.Parallel()
+	kinds := []picture.Measure{picture.Errors, picture.Rejections, picture.InstancesDown, picture.Crashes}
+	for seed := range uint64(500) {
+		r := rand.New(rand.NewPCG(seed, 15))
+		c := newCaseWithNeighbors(Neighbor{}, 2+r.IntN(5))
+		c.Measure, c.Course.FirstAt = kinds[r.IntN(len(kinds))], c.Since
+		hadServed, didOthersFailFirst := r.IntN(2) == 0, r.IntN(2) == 0
+		c.Course.Clean = pick(hadServed, time.Minute, 0)
+		others := slices.DeleteFunc(slices.Clone(kinds), c.Measure.IsLike)
+		for i := range c.Neighbors {
+			c.Neighbors[i].Measure, c.Neighbors[i].Since = others[r.IntN(len(others))], c.Since.Add(-pick(didOthersFailFirst, time.Minute, 0))
+		}
+		if isShared := Weigh(c).attribute().SharedOutage != nil; isShared != (hadServed || didOthersFailFirst) {
+			t.Errorf("seed %d: it had served: %t, the others failed first: %t, shared: %t", seed, hadServed, didOthersFailFirst, isShared)
 		}
 	}
 }

@@ -105,6 +105,7 @@ var guards = []Guard{
 	{Name: "still starting", limit: stillStarting, topic: aboutStart, Proof: "release 100001"},
 	{Name: "fading", limit: fading, topic: aboutFading, Proof: "life/guards-of-time: a first cold start fades"},
 	{Name: "repeated start", limit: repeatedStart, topic: aboutFading, Proof: "proofs/errors: the next stage starts cold for longer than the canary did"},
+	{Name: "brief refusals", limit: briefRefusals, topic: aboutBrief, Proof: "proofs/refusals: most requests are refused for two and a half minutes"},
 	{Name: "began late", limit: beganLate, topic: aboutLate, Proof: "life/waits: and stay if they come back"},
 	{Name: "ended", limit: ended, topic: aboutEnded, Proof: "release 100033"},
 	{Name: "pods undecided", limit: podsUndecided, topic: aboutUndecided, Proof: "cluster/preset: instances that are down with their node only notify"},

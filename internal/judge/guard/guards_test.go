@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	everyMeasure = []picture.Measure{picture.Unnamed, picture.Errors, picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.InstancesDown, picture.Crashes, picture.Alerts}
+	everyMeasure = []picture.Measure{picture.Unnamed, picture.Errors, picture.Rejections, picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.InstancesDown, picture.Crashes, picture.Alerts}
 	noon         = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 )
 
@@ -27,6 +27,7 @@ var (
 func plainlyBad(m picture.Measure) *Case {
 	c := &Case{Account: course.Account{Release: course.ReleaseOf(&rules.Plan{}, rules.Deployment{Service: "shop", Version: "2", OccurredAt: noon})}}
 	c.Claim = course.Claim{Measure: m, Edge: 0.25, At: noon.Add(4 * time.Minute), Since: noon, Now: picture.Level{Sum: 200, Count: 1000}, Usual: 0.01}
+	c.Load.Now = course.Flow{Requests: 1000, Span: time.Minute}
 	return c
 }
 
@@ -91,7 +92,7 @@ var situations = map[string]situation{
 		c.Counter.AreRetries = true
 		c.Load.Before, c.Load.Now = course.Flow{Requests: 8000, Span: time.Minute}, course.Flow{Requests: pick(fits, 10000.0, 8000), Failed: 2000, Span: time.Minute}
 	}},
-	"a scanner": {"odd requests", Ask, []picture.Measure{picture.Errors}, func(c *Case, fits bool) {
+	"a scanner": {"odd requests", Ask, []picture.Measure{picture.Errors, picture.Rejections}, func(c *Case, fits bool) {
 		c.Load.IsOffKnownRoutes = true
 		c.Load.Before, c.Load.AtOnset = course.Flow{Requests: 8000, Failed: 0, Span: time.Minute}, course.Flow{Requests: pick(fits, 10000.0, 8000), Failed: 2000, Span: time.Minute}
 	}},
@@ -159,6 +160,9 @@ var situations = map[string]situation{
 		c.Course.FadingBy, c.Course.FadesTo = c.Measure, c.Usual
 		c.Course.First, c.Course.Earlier, c.Course.Latest = withRise(c, 3), withRise(c, pick(fits, 2.0, 1)), c.Now
 	}},
+	"two minutes of refusals": {"brief", Ask, []picture.Measure{picture.Rejections}, func(c *Case, fits bool) {
+		c.Course.Clean, c.Since = time.Minute, c.At.Add(-pick(fits, 2*time.Minute, 3*time.Minute))
+	}},
 	"clean minutes": {"late", Ask, everyMeasure, func(c *Case, fits bool) { c.Course.Clean = pick(fits, 5*time.Minute, 4*time.Minute) }},
 	"the wait after clean minutes": {"late", Ask, everyMeasure, func(c *Case, fits bool) {
 		c.Course.Clean, c.Release.Wait = time.Hour, pick(fits, c.Release.Wait, 0)
@@ -223,7 +227,7 @@ func (s situation) requireLimit(t *testing.T, m picture.Measure, fits bool) {
 
 func TestAWrittenLimitKeepsItsPowerAndItsTiming(t *testing.T) {
 	t.Parallel()
-	answered := []string{"unfelt", "odd requests", "occasional restart", "ordinary", "start", "fading", "late", "ended", "mild", "retries"}
+	answered := []string{"unfelt", "odd requests", "occasional restart", "ordinary", "start", "fading", "brief", "late", "ended", "mild", "retries"}
 	for name, s := range situations {
 		c := plainlyBad(s.measures[0])
 		c.IsWritten = true

@@ -71,7 +71,7 @@ func onlyRetries(c *Case) *Limit {
 // around their onset, because the users' own requests drift afterwards.
 func extraRequests(c *Case) *Limit {
 	before, first := c.Load.Before, c.Load.AtOnset
-	if c.Measure != picture.Errors || c.AreOldFine() || !roseClearly(before, first) {
+	if !c.Measure.IsOfAnswers() || c.AreOldFine() || !roseClearly(before, first) {
 		return nil
 	}
 	added := first.Rate() - before.Rate()

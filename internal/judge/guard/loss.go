@@ -26,6 +26,8 @@ type Loss struct {
 	IsOnlyMissing bool
 	// AreNoErrors says that the answers which replace the good ones are no errors of the server.
 	AreNoErrors bool
+	// AreRefusals says that such answers replace them, whether or not they count like errors.
+	AreRefusals bool
 	// AreOnlyChecks says that health checks fail, and that there are no other requests.
 	AreOnlyChecks bool
 	// IsOnePod says that a single one of several pods isn't ready, and doesn't crash.

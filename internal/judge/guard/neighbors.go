@@ -27,6 +27,8 @@ type Neighbor struct {
 
 	// HasBadRelease says that its trouble came with a deployment of its own.
 	HasBadRelease bool
+	// IsGoingBack says that its trouble may end, or has ended, with the rollback of its own release.
+	IsGoingBack bool
 	// IsWatched says that it has a deployment of its own under watch.
 	IsWatched bool
 }
@@ -121,11 +123,15 @@ func othersSuffer(c *Case) *Limit {
 
 // isOutage needs a witness that no release explains, or more services than have bad releases at once.
 func (c *Case) isOutage(sharing []Neighbor) bool {
+	// One broken image crashes any number of workloads from their start.
+	areMany := len(sharing) >= manyServices && (!c.Measure.IsOfInstances() || !c.beganWithRelease())
+	if c.beganYoung() { // otherwise that rollback may be the first mistake in an outage, and must not lead to more
+		sharing = slices.DeleteFunc(slices.Clone(sharing), func(n Neighbor) bool { return n.IsGoingBack })
+	}
 	hasWitness := slices.ContainsFunc(sharing, func(n Neighbor) bool { return !n.HasBadRelease && !n.Tie.IsOfSameRelease })
 	switch {
-	case !hasWitness:
-		// One broken image crashes any number of workloads from their start.
-		return len(sharing) >= manyServices && (!c.Measure.IsOfInstances() || !c.beganWithRelease())
+	case areMany, !hasWitness:
+		return areMany
 	case len(sharing) >= minWitnesses:
 		return true
 	}

@@ -100,7 +100,7 @@ func WaitInMajorOutage(r course.Release) time.Duration {
 // isMajorOutage reports whether a quarter of the service's requests newly fail, give or take chance, or no instance serves.
 func (c *Case) isMajorOutage() bool {
 	switch all := c.Load.Now; c.Measure {
-	case picture.Errors:
+	case picture.Errors, picture.Rejections:
 		usual := picture.Level{Sum: c.Load.Before.Failed, Count: c.Load.Before.Requests}.Mean()
 		return all.Failed > 0 && all.Failed+math.Sqrt(all.Failed) >= (usual+GraveShare)*all.Requests
 	case picture.InstancesDown, picture.Crashes, picture.MissingRequests:

@@ -32,6 +32,7 @@ var (
 	aboutOrdinary      = topic{"ordinary", ofTime}
 	aboutStart         = topic{"start", ofTime}
 	aboutFading        = topic{"fading", ofTime}
+	aboutBrief         = topic{"brief", ofTime}
 	aboutLate          = topic{"late", ofTime}
 	aboutEnded         = topic{"ended", ofTime}
 	aboutNearMax       = topic{"near the limit", ofDoubt}

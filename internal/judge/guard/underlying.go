@@ -45,7 +45,7 @@ func (c *Case) followsFrom(u *Case) bool {
 		return true
 	case picture.MissingRequests:
 		return isAsLarge
-	case picture.Errors, picture.SlowRequests, picture.MeanDuration:
+	case picture.Errors, picture.Rejections, picture.SlowRequests, picture.MeanDuration:
 		// Instances that are up answer for their own errors, unless they bear the work of lost hosts.
 		lag := c.Since.Sub(u.Since)
 		hasLikeOnset := lag >= -c.Release.Minute && lag <= likeOnsetMinutes*c.Release.Minute

@@ -10,10 +10,10 @@ const (
 	SlowRequests                // requests over an edge of all
 	MeanDuration                // seconds of requests
 
-	// These are read and shown, but no claim is about them.
+	// These are read and shown. Only Rejections can be claimed, if they count like errors.
 	Requests
 	TimedRequests // those that the histogram counts
-	Rejections
+	Rejections    // refused or redirected requests of all
 	Unavailable
 	InstancesUp
 
@@ -32,6 +32,12 @@ func (m Measure) IsOfDurations() bool {
 
 // IsOfInstances reports whether the measure counts instances that are down or crash.
 func (m Measure) IsOfInstances() bool { return m == InstancesDown || m == Crashes }
+
+// IsOfAnswers reports whether the measure counts requests that got a bad answer.
+func (m Measure) IsOfAnswers() bool { return m == Errors || m == Rejections }
+
+// IsOfLostAnswers is true for failing, refusing and being down. One outage may do any of these to a service.
+func (m Measure) IsOfLostAnswers() bool { return m.IsOfAnswers() || m.IsOfInstances() }
 
 // IsExact is true for measures that count all of a few things, so that chance plays no part.
 func (m Measure) IsExact() bool {

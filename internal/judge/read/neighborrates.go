@@ -100,6 +100,11 @@ func (s *NeighborSource) rateExprs(edge float64) (sum, count string) {
 	if s.Measure == picture.Errors {
 		return s.addRates(s.Errors, s.GRPC, s.AtCallers), s.addRates(s.Total, s.besideTotal()...)
 	}
+	if s.Measure == picture.Rejections {
+		successes, _ := s.scope.SeriesOfArm(s.successes, promql.WholeServiceArm(s.service)).Parts()
+		count = s.addRates(s.Total)
+		return fmt.Sprintf("(%s - (sum(%s) or vector(0)) - (%s or vector(0)))", count, s.lastRate(successes), s.addRates(s.Errors, s.GRPC)), count
+	}
 	classic := func(suffix string) string { return s.lastRate(total.WithMetricName(total.MetricName() + suffix)) }
 	native := fmt.Sprintf("sum(rate(%s[%s]))", total, rules.Duration(evaluationsOfNow*s.interval)) // irate drops these in older servers
 	count = fmt.Sprintf("sum(%s) or histogram_count(%s)", classic("_count"), native)

@@ -40,6 +40,8 @@ type NeighborSource struct {
 	selectors  map[string]*promql.Selector // by their text
 	// bindsLate keeps the placeholders, because only the sampler knows the pods.
 	bindsLate bool
+	// successes is set in a source of picture.Rejections.
+	successes *promql.Selector
 }
 
 // NewNeighborSource fails if a selector needs what only a deployment knows, such as $version.
@@ -101,6 +103,23 @@ func (s *NeighborSource) UnsuccessfulQueries(span time.Duration) (sum, count rul
 	}
 	all, good := increase(s.selectors[s.Total]), increase(s.selectors[s.Total].WithDefaultMatchers(succeeded...))
 	return s.newQuery(fmt.Sprintf("(%s) - (%s or vector(0))", all, good)), s.newQuery(all)
+}
+
+// OfRefusals turns a source of picture.Errors into one of picture.Rejections, for Rates. It goes by the labels that tell the errors,
+// and returns nil if none of them has a status.
+func (s *NeighborSource) OfRefusals() *NeighborSource {
+	var succeeded matchers
+	for _, text := range withoutEmpty(s.Errors, s.GRPC) {
+		for _, m := range matchers(s.selectors[text].Matchers()).on(slices.Concat(rpcCodeLabels, codeLabels, resultLabels)) {
+			succeeded = append(succeeded, labels.MustNewMatcher(labels.MatchRegexp, m.Name, "|"+success))
+		}
+	}
+	if succeeded == nil || s.AreErrorsApart {
+		return nil
+	}
+	refusals := *s
+	refusals.Measure, refusals.successes = picture.Rejections, s.selectors[s.Total].WithDefaultMatchers(succeeded...)
+	return &refusals
 }
 
 // CountQueries ask exactly how many requests have failed in the last step, and how many there were. The step must not be longer

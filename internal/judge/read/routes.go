@@ -21,7 +21,7 @@ var (
 )
 
 // unmatched is what libraries write, in any case, for a request that has no route.
-var unmatched = []string{"unknown", "not_found", "notfound", "redirection", "none", "unmatched", "<unmatched>", "other", "_other", "<unnamed view>", "/**", "/*", "*", "404"}
+var unmatched = []string{"unknown", "not_found", "notfound", "redirection", "none", "unmatched", "<unmatched>", "other", "_other", "<unnamed view>", "/**", "/*", "*", "404", "-"}
 
 // RouteName returns "" for a label's value that stands for no route.
 func RouteName(value string) string {

@@ -100,6 +100,7 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	worst := findWorst(f.refusals.find().beyond(acceptedRate), ofRoutes, f.fleet.find(), f.fall.find().beyond(acceptedRate))
 	if worst != nil {
 		worst.SparesRoutes = f.routes.areOnlySomeAffected()
+		worst.IsLikeErrors = worst.IsReplaced && (worst.IsLikeErrors || f.routes.doMostRefuse)
 	}
 	return worst
 }
@@ -110,6 +111,14 @@ func (f *Finder) DescribeStoppedTasks() string {
 		return ""
 	}
 	return f.ofTasks.Reason
+}
+
+// DescribeFewerSuccesses returns sentences, or "". It is for a service without routes, where a loss below a quarter is never found.
+func (f *Finder) DescribeFewerSuccesses() string {
+	if len(f.routes.known) > 0 {
+		return ""
+	}
+	return f.refusals.describeChange()
 }
 
 // LacksPastOfFalls reports whether a part of all requests could stay away unnoticed.
@@ -127,6 +136,8 @@ type Loss struct {
 	Labels          map[string]string // of the route, if known
 	// IsReplaced says that users get other answers instead, and IsGrave that they are a quarter of the service's.
 	IsReplaced, IsGrave bool
+	// IsLikeErrors says that plain refusals replace them for most requests, or on most routes.
+	IsLikeErrors bool
 	// Status is that of most of a version's other answers, if known.
 	Status string
 	// SparesRoutes says that some are lost, and others are fine.

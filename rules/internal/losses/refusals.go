@@ -3,6 +3,7 @@ package losses
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
@@ -21,12 +22,15 @@ type refusals struct {
 	routes *routes
 	// goodShare is the usual one, and usualRate that of the other answers.
 	goodShare, usualRate float64
-	spell                time.Duration
+	// usualPlain is the share of plain refusals.
+	usualPlain float64
+	spell      time.Duration
 
 	Shortfall
 	onset        onset
 	own, old     answers // during the shortfall
 	lately       lately  // of own
+	plain        lately  // likewise, by countPlain
 	before       answers // of the last minutes without the version
 	ofBake       answers
 	mostFrequent picture.Status
@@ -47,6 +51,7 @@ func (r *refusals) learn(past *picture.Past) {
 	day := lastDayOf(past)
 	r.goodShare = cmp.Or(yardstick.SeriesOf(r.rowsOf(steps), goodOfAll).Usual(fallScale()), yardstick.SeriesOf(day, goodOfAll).Usual(fallScale())).Mean()
 	r.usualRate = (1 - r.goodShare) * r.forecast.Rate
+	r.learnPlain(past)
 
 	r.spell = yardstick.LearnSpell(yardstick.SeriesOf(day, func(row *picture.Row) yardstick.Level {
 		a := r.count(&row.Counts)
@@ -66,11 +71,12 @@ func (r *refusals) tallyOf(a answers) Tally {
 func (r *refusals) add(step *picture.Step, now onset) {
 	if r.Duration == 0 {
 		r.onset, r.own, r.old = now, answers{}, answers{}
-		r.lately, r.names = lately{}, refusalNames{}
+		r.lately, r.plain, r.names = lately{}, lately{}, refusalNames{}
 	}
 	own, whole := r.count(&step.Version.Counts), r.count(&step.Whole.Counts)
 	r.own, r.old = r.own.plus(own), r.old.plus(whole.minus(own))
 	r.lately.add(own, r.at, guard.DrainMinutes*r.Minute/2)
+	r.plain.add(r.countPlain(&step.Version), r.at, guard.DrainMinutes*r.Minute/2)
 	r.ofBake = r.ofBake.plus(own)
 	t := r.tallyOf(own)
 	t.byRate -= r.usualRate * r.Interval.Seconds() * ratio(own.all, whole.all) // when users leave, the same refusals are a larger share
@@ -92,10 +98,14 @@ func (r *refusals) add(step *picture.Step, now onset) {
 	}
 }
 
-func (r *refusals) replaceGoodAnswers() bool {
-	// A canary's losses would hide in the usual ups and downs, but a scanner hits all versions.
+// sparesControl is for a canary, whose losses would hide in the usual ups and downs. A scanner hits all versions.
+func (r *refusals) sparesControl() bool {
 	hasControl := r.old.all >= max(MinExpectedToBreach, r.own.all/2)
-	if r.IsProven || hasControl && r.own.goodShare() < fallenShare*r.old.goodShare() {
+	return hasControl && r.own.goodShare() < fallenShare*r.old.goodShare()
+}
+
+func (r *refusals) replaceGoodAnswers() bool {
+	if r.IsProven || r.sparesControl() {
 		return true
 	}
 	// Clients that try again make more refusals than there were good answers.
@@ -154,7 +164,7 @@ func (r *refusals) findCurrent() *Loss {
 	return &Loss{
 		Shortfall: r.Shortfall, IsReplaced: true, Status: r.mostFrequent.Name, IsGrave: r.lostOfAll() >= graveShare*r.onset.rate,
 		Before: r.tallyOf(r.before), Old: r.tallyOf(r.old), lately: r.tallyOf(r.lately.sum()),
-		Reason: r.describe(r.lately.sum()),
+		Reason: r.describe(r.lately.sum()), IsLikeErrors: r.replaceMostRequests(),
 	}
 }
 
@@ -164,6 +174,16 @@ func (r *refusals) describe(a answers) string {
 		text += r.names.describeStatuses()
 	}
 	return text + r.names.describeRoutes(r.routes.listLacking())
+}
+
+// describeChange returns sentences if the share of good answers is clearly lower than it was, or "".
+func (r *refusals) describeChange() string {
+	t := Expect(r.goodShare*r.ofBake.all, r.ofBake.good, 0)
+	byChance := deviationsToDoubt * math.Sqrt(r.ofBake.all-r.ofBake.good)
+	if t.lost() <= max(smallShare*r.ofBake.all, byChance) {
+		return ""
+	}
+	return describeRefusals(r.ofBake, picture.Status{}, r.goodShare)
 }
 
 // findMostFrequent returns the status of most refusals, if one has more than half of them.

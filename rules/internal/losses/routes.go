@@ -25,6 +25,8 @@ type routes struct {
 	unlistedRate float64
 	// These are the requests of the last minute, and tell the version's part of the work.
 	ofVersion, ofAll average
+	// These are what the last look has found: that other routes gained the lacking answers, and that most routes refuse them.
+	haveMoved, doMostRefuse bool
 }
 
 type route struct {
@@ -48,6 +50,7 @@ type routeLoss struct {
 	status           picture.Status
 	beside           Tally // the other versions, while answers are missing
 	hasMoved         bool
+	plain            answers // while they are refused
 	// lowestOdds must be made up for, or else one of many looks would find a loss by chance.
 	lowestOdds odds
 }
@@ -148,6 +151,9 @@ func (rs *routes) add(step *picture.Step, now onset) {
 		rs.total.follow(&r.own.onset)
 		if part := split.Parts[r.name]; part != nil && s.good < s.all {
 			r.own.labels, r.own.status = part.Labels, findMajority(part.Rejections, part.Answers.Rejected)
+		}
+		if part := split.Parts[r.name]; part != nil && r.own.refused.Duration > 0 {
+			r.own.plain = r.own.plain.plus(r.countPlain(s.all, part.Rejections))
 		}
 	}
 	rs.addOld(step.Previous.Split(rs.Measure, rs.division), rs.Interval, 1-share)
@@ -279,9 +285,10 @@ func (rs *routes) find(accepted ceiling.List) (found *Loss, acceptedRate float64
 		suspects = append(suspects, r)
 		lost += rate
 	}
-	haveMoved := len(suspects) > 0 && rs.haveOthersGained()
+	rs.haveMoved = len(suspects) > 0 && rs.haveOthersGained()
+	rs.doMostRefuse = rs.refuseOnMostRoutes(suspects)
 	for _, r := range suspects {
-		found = findWorst(found, rs.judge(r, lost, haveMoved))
+		found = findWorst(found, rs.judge(r, lost, rs.haveMoved))
 	}
 	if found != nil && len(suspects) > 1 {
 		found.Reason += fmt.Sprintf(" %d routes are affected. They include %s.", len(suspects), nameOthers(suspects, found.Route))

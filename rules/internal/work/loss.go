@@ -41,9 +41,17 @@ func (e *evidence) AcceptLostRoutes(accepted ceiling.List) { e.accepted = accept
 func (e *evidence) followLosses(step *picture.Step) {
 	e.finder.Accepted = e.accepted
 	e.loss = e.finder.Add(step, e.rollout)
-	if e.loss != nil && (e.removesTraffic || e.modeOf(e.loss) == rules.ModeShadow) {
+	if e.loss == nil {
+		return
+	}
+	isMeant := e.removesTraffic && !e.isLikeErrors(e.loss)
+	if isMeant || e.modeOf(e.loss) == rules.ModeShadow {
 		e.loss = nil
 	}
+}
+
+func (r *rule) isLikeErrors(l *losses.Loss) bool {
+	return l.IsLikeErrors && r.settings.RefusalsRollBack && r.mode() == rules.ModeEnforce
 }
 
 func (e *evidence) withLoss(result guard.Finding) guard.Finding {
@@ -67,6 +75,10 @@ func (e *evidence) withLoss(result guard.Finding) guard.Finding {
 	case e.finder.LacksPastOfRoutes():
 		result.Sign = rules.SignRemark
 		result.Reason += " Whether a small route has lost its requests wasn't judged: there is too little history."
+	}
+	if change := e.finder.DescribeFewerSuccesses(); change != "" && e.loss == nil && result.Verdict == rules.VerdictHealthy {
+		result.Sign = cmp.Or(result.Sign, rules.SignRemark)
+		result.Reason += " " + change
 	}
 	if l := e.loss; l != nil && result.Reason == l.Reason {
 		addLostShare(&result, l)
@@ -102,9 +114,20 @@ func (e *evidence) testifyLoss(c *guard.Case, l *losses.Loss) {
 	c.Before.Level = l.Before.Level()
 	c.Old.Level, c.Old.New = l.Old.Level(), c.Now
 	c.Loss.IsOfUsers = l.Instance == "" && (l.IsGrave || isWholeRefusal(l) || l.Level().Sum > mostProbeRate*l.Duration.Seconds())
+	c.Loss.AreRefusals = l.IsReplaced
+	if e.removesTraffic { // it may be meant, so not even a probe confirms it
+		c.Loss.AreNoErrors, c.Loss.IsOfUsers = true, false
+		return
+	}
+	if e.isLikeErrors(l) {
+		c.Measure, c.Part = picture.Rejections, ""
+		c.IsWritten = e.settings.IsRaised // a written for only adds to the waits
+		return
+	}
 	if l.IsReplaced {
 		// A route may have been removed on purpose, whatever the rule's severity.
-		c.Loss.AreNoErrors = !e.settings.IsRaised || !isWholeRefusal(l) || e.source.Rejected == nil && l.SparesRoutes
+		mayBeRemoved := e.source.Rejected == nil && l.SparesRoutes
+		c.Loss.AreNoErrors = !e.settings.IsRaised || !isWholeRefusal(l) || mayBeRemoved
 		return
 	}
 	c.Measure, c.Loss.IsOnlyMissing = picture.MissingRequests, true

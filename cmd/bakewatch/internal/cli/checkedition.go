@@ -169,6 +169,9 @@ func (e *editionChanges) addRule(service string, was, now rules.RuleSpec) {
 			addChange(&e.Fewer, service, "Rule %q passes a version that is worse than before, but below max (max_decides).", now.Name)
 		}
 	}
+	if now.RefusalsRollBack && !was.RefusalsRollBack {
+		addChange(&e.More, service, "Rule %q counts refusals such as 403 or 404 like errors, if they replace most successes (refusals_roll_back).", now.Name)
+	}
 	if now.Kind == "security-scan" && !bytes.Equal(was.Options, now.Options) {
 		addChange(&e.Fewer, service, "Rule %q passes findings that the previous version has too (new_only).", now.Name)
 	}

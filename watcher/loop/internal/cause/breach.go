@@ -80,6 +80,9 @@ func (b *breach) listSymptoms() []picture.Measure {
 	if own == picture.MissingRequests {
 		all = append(all, picture.InstancesDown)
 	}
+	if b.Loss.AreRefusals {
+		all = append(all, picture.Rejections)
+	}
 	for _, rule := range b.lane.Evaluator.Rules {
 		c := rule.Case
 		if c == nil || c.Since.Sub(b.Since).Abs() > b.Release.Minute || !c.Course.EndedAt.IsZero() && b.Course.EndedAt.IsZero() {

@@ -26,7 +26,7 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 	for i := range b.Neighbors {
 		n := &b.Neighbors[i]
 		n.HasBadRelease = n.HasBadRelease || s.cameWithRelease(*n, b.Release.Minute)
-		n.IsWatched = s.isWatched(n.Name)
+		n.IsWatched, n.IsGoingBack = s.isWatched(n.Name), s.isGoingBack(*n, b.Release.Minute)
 	}
 	b.Neighbors = append(b.Neighbors, f.recallRuled(b, q, s)...)
 

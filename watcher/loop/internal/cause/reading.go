@@ -66,7 +66,7 @@ type readingPart struct {
 }
 
 var measuresOfSources = map[picture.Measure][]picture.Measure{
-	picture.Errors:       {picture.Errors, picture.MissingRequests},
+	picture.Errors:       {picture.Errors, picture.MissingRequests, picture.Rejections},
 	picture.MeanDuration: {picture.SlowRequests, picture.MeanDuration},
 	picture.InstancesUp:  {picture.InstancesDown},
 }
@@ -87,6 +87,12 @@ func (r *reading) addService(service string, sources []*read.NeighborSource) {
 }
 
 func (r *reading) addTrack(source *read.NeighborSource, t course.Track) {
+	if t.Measure == picture.Rejections {
+		source = source.OfRefusals()
+	}
+	if source == nil {
+		return
+	}
 	for _, p := range r.parts {
 		isAdded := p.rates.Add(source, t.Edge)
 		if isAdded {

@@ -22,6 +22,9 @@ const maxDeploymentAge = 25 * time.Hour
 // lateEventMinutes are those of rules.MaxDeployAnnouncementDelay.
 const lateEventMinutes = 5
 
+// settlingMinutes are what a service may need after its rollback to restart and be scraped.
+const settlingMinutes = 2
+
 // survey is what any breach needs to know of all lanes of an environment. An outage may breach thousands of
 // watches, and each can't walk through all others.
 type survey struct {
@@ -42,6 +45,8 @@ type deployment struct {
 	accepted []picture.Measure
 	// moves are its rollout and its rollback, in which instances come and go.
 	moves []rules.TimeRange
+	// goesBackUntil is when its rollback ended, or now while that goes on; zero: it has none.
+	goesBackUntil time.Time
 }
 
 // survey may return an earlier one: see DropOldFacts.
@@ -75,7 +80,7 @@ func (s *survey) addLane(h *lanes.State) {
 		d := deployment{isWatched: s.takenAt.Sub(past.ClosedAt).Abs() < tasks.TickInterval}
 		d.IsBreached = past.OpenedAt.After(oldest) && h.Ledger.DidWatchEndBadly(past)
 		if past.Outcome == watcher.OutcomeRolledBack {
-			d.UndoneAt = past.ClosedAt
+			d.UndoneAt, d.goesBackUntil = past.ClosedAt, cmp.Or(past.RolledBackAt, past.ClosedAt)
 			d.moves = []rules.TimeRange{{From: cmp.Or(past.RolledBackAt, past.ClosedAt), To: past.ClosedAt}}
 		}
 		add(past.Version, past.OpenedAt, d)
@@ -89,12 +94,19 @@ func (s *survey) addLane(h *lanes.State) {
 	}
 	add(w.Deployment.Version, w.Deployment.OccurredAt, deployment{
 		Deployment: guard.Deployment{IsBreached: w.IsLikelyCauseOfBreach()}, release: w.Deployment.Release, image: release.NewImageOf(w.Deployment), isWatched: true,
-		commit: release.CommitKey(w.Deployment), moves: listMoves(w, s.takenAt), accepted: listAccepted(h),
+		commit: release.CommitKey(w.Deployment), moves: listMoves(w, s.takenAt), accepted: listAccepted(h), goesBackUntil: findEndOfRollback(w, s.takenAt),
 	})
 	for _, t := range listOwnTroubles(h) {
 		s.troublesByService[service] = append(s.troublesByService[service], t)
 		s.troublesByMeasure[t.Measure] = append(s.troublesByMeasure[t.Measure], t)
 	}
+}
+
+func findEndOfRollback(w *watcher.Watch, now time.Time) time.Time {
+	if w.RollbackDecision == nil {
+		return time.Time{}
+	}
+	return cmp.Or(w.RollbackEndedAt, now)
 }
 
 // listMoves leaves out a rollout in stages, which mostly stands still.
@@ -151,6 +163,14 @@ func (s *survey) cameWithRelease(n guard.Neighbor, minute time.Duration) bool {
 		return t.HasBadRelease && later >= -lateEventMinutes*minute && later <= minute+n.Blur
 	}
 	return slices.ContainsFunc(s.deployments[n.Name], isAtOnset) || slices.ContainsFunc(s.troublesByService[n.Name], isSame)
+}
+
+// isGoingBack is false for trouble that has outlasted the rollback. That has another cause.
+func (s *survey) isGoingBack(n guard.Neighbor, minute time.Duration) bool {
+	lastSeen := cmp.Or(n.EndedAt, s.takenAt)
+	return slices.ContainsFunc(s.deployments[n.Name], func(d deployment) bool {
+		return n.Since.Before(d.goesBackUntil) && lastSeen.After(d.At) && lastSeen.Sub(d.goesBackUntil) <= settlingMinutes*minute
+	})
 }
 
 // isAccepted is true for a change that came with a release, and is meant.

@@ -17,7 +17,7 @@ func offerRefusals(c *survey.Candidate) string {
 	if rejected != "" {
 		settings = append(settings, setting{key: "rejected", value: quoteTOML(rejected)})
 	}
-	const offer = "# If refusals such as 403, 404 or 429 replace successes, you are only asked. To roll back without a question, uncomment:\n"
+	const offer = "# If refusals such as 401, 429 or a class such as 4xx replace successes, you are only asked. To roll back without a question, uncomment:\n"
 	if c.Proxy != "" { // its plan ends in that rule
 		return offer + commentOut(formatSettings(settings))
 	}
