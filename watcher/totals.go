@@ -18,6 +18,7 @@ const timeForFixToShow = 5 * time.Minute
 // withTotals completes the entries at which the count changes hands, or ends.
 func (l Lane) withTotals(e Entry, in LaneInput) Entry {
 	w := l.OpenWatch
+	e.TimesByHarm = e.Kind == EntryWatchOpened
 	isStep := e.Kind == EntryRollbackDecided || e.Kind == EntryRollbackEnded || e.Kind == EntryRollbackVerification
 	if w == nil || !isStep && !e.endsOwnOrSupersededWatch() || w.onlyAsks() {
 		return e

@@ -56,6 +56,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	case w != nil && w.Seq == e.Seq:
 		l.recordReplacement(last, w.Deployment)
 		l.Releases = append(l.Releases, newRelease(w, before))
+		l.NewestRelease().timesByHarm = e.TimesByHarm
 	case e.NoteTopic == watcher.NoteTopicNoPlan && e.Deployment != nil && e.Deployment.Version != before.Ledger.History().Expected().Version:
 		d := *e.Deployment
 		d.OccurredAt = e.At

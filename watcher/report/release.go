@@ -68,6 +68,7 @@ type Release struct {
 	breachedRule         string // empty while none is
 	repeatsFailure       bool   // an earlier watch of the version was rolled back with it
 	isDegraded           bool
+	timesByHarm          bool
 	degradedUntil        time.Time // DegradedFor is counted up to here
 	degradedBeforeBreach rules.Duration
 	countedBytes         int

@@ -33,6 +33,7 @@ type storedRelease struct {
 	BreachedRule         string        `json:"breached_rule,omitempty"`
 	RepeatsFailure       bool          `json:"repeats_failure,omitempty"`
 	IsDegraded           bool          `json:"is_degraded,omitempty"`
+	TimesByHarm          bool          `json:"times_by_harm,omitempty"`
 	DegradedUntil        time.Time     `json:"degraded_until,omitzero"`
 	DegradedBeforeBreach time.Duration `json:"degraded_before,omitempty"`
 	// ExactlyDegradedFor has the digits that the text of a duration drops.
@@ -42,7 +43,7 @@ type storedRelease struct {
 func newStoredRelease(r *Release) storedRelease {
 	return storedRelease{
 		Release: r, Waits: r.waits, Conclusions: r.conclusions, Withheld: r.withheld, WasPassWithheld: r.wasPassWithheld, Curve: r.curve, Rule: r.rule,
-		BreachedRule: r.breachedRule, RepeatsFailure: r.repeatsFailure, IsDegraded: r.isDegraded, DegradedUntil: r.degradedUntil,
+		BreachedRule: r.breachedRule, RepeatsFailure: r.repeatsFailure, IsDegraded: r.isDegraded, DegradedUntil: r.degradedUntil, TimesByHarm: r.timesByHarm,
 		DegradedBeforeBreach: time.Duration(r.degradedBeforeBreach), ExactlyDegradedFor: time.Duration(r.DegradedFor),
 	}
 }
@@ -55,7 +56,7 @@ func decodeRelease(part json.RawMessage) (*Release, error) {
 	}
 	r.incident = incident{waits: s.Waits, conclusions: s.Conclusions, withheld: s.Withheld, wasPassWithheld: s.WasPassWithheld, curve: s.Curve, rule: s.Rule}
 	r.breachedRule, r.repeatsFailure = s.BreachedRule, s.RepeatsFailure
-	r.isDegraded, r.degradedUntil = s.IsDegraded, s.DegradedUntil
+	r.isDegraded, r.degradedUntil, r.timesByHarm = s.IsDegraded, s.DegradedUntil, s.TimesByHarm
 	r.degradedBeforeBreach, r.DegradedFor = rules.Duration(s.DegradedBeforeBreach), rules.Duration(s.ExactlyDegradedFor)
 	if r.Preparation != nil {
 		r.Preparation = r.Preparation.withEstimatedBytes()

@@ -16,7 +16,7 @@ const breachLag = 2 * time.Minute
 // findHarm returns when the counters show users to have suffered. It is zero if that isn't the trouble which rules or people have seen.
 func (r *Release) findHarm() rules.TimeRange {
 	harm, seenAt := r.Totals.Harm(), cmp.Or(r.DetectedAt, r.DecidedAt)
-	if seenAt.IsZero() || r.Totals.IsOpen() {
+	if !r.timesByHarm || seenAt.IsZero() || r.Totals.IsOpen() {
 		return harm
 	}
 	if harm.From.After(seenAt) || seenAt.Sub(harm.To) > breachLag {
@@ -31,7 +31,7 @@ func (r *Release) correctDegradedTime() {
 	// People may be quicker than any rule.
 	wasUndoneFirst := r.Remedy == RemedyRollback && r.DetectedAt.IsZero() && r.UncountedBreach == "" && !r.IsFalseAlarm
 	isBlamed := r.DegradedFor > 0 || wasUndoneFirst
-	if !isBlamed || r.isDegraded || harm.From.IsZero() || r.Totals.IsOpen() {
+	if !r.timesByHarm || !isBlamed || r.isDegraded || harm.From.IsZero() || r.Totals.IsOpen() {
 		return
 	}
 	lasted := rules.Duration(max(time.Second, harm.To.Sub(harm.From)))
@@ -44,7 +44,7 @@ func (r *Release) correctDegradedTime() {
 // doCountersShowEnd is for a recovery that the rules couldn't confirm, and don't deny.
 func (r *Release) doCountersShowEnd(evaluations []rules.Evaluation) bool {
 	isBreached := slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBreached })
-	return !isBreached && !r.findHarm().From.IsZero() && !r.Totals.IsOpen()
+	return r.timesByHarm && !isBreached && !r.findHarm().From.IsZero() && !r.Totals.IsOpen()
 }
 
 // dropTimeToConfirm ends the time degraded with the rollback, or with the last trouble that a rule saw after that.
@@ -55,7 +55,7 @@ func (r *Release) dropTimeToConfirm(rollbackEndedAt time.Time, evaluations []rul
 			healthyAt = e.TroubleSeenAt
 		}
 	}
-	if r.isDegraded && healthyAt.After(r.DetectedAt) && healthyAt.Before(r.degradedUntil) {
+	if r.timesByHarm && r.isDegraded && healthyAt.After(r.DetectedAt) && healthyAt.Before(r.degradedUntil) {
 		r.DegradedFor -= rules.Duration(r.degradedUntil.Sub(healthyAt))
 		r.degradedUntil = healthyAt
 	}
@@ -75,7 +75,7 @@ func (r *Release) listTimeline(zone *time.Location) (items []Item) {
 	switch {
 	case r.Totals.IsOpen():
 		end.at, end.otherwise = time.Time{}, "Not seen. It went on at "+harm.To.In(zone).Format(timelineLayout)
-	case end.at.IsZero() && !r.RecoveredAt.IsZero() && !r.MayBeDegradedLonger:
+	case end.at.IsZero() && r.timesByHarm && !r.RecoveredAt.IsZero() && !r.MayBeDegradedLonger:
 		end.at = r.degradedUntil
 	}
 	moments := []moment{{"Deployed", r.DeployedAt, "Not known"}, {"Onset", harm.From, "Not known"}, {"Detected", r.DetectedAt, "By no rule"}, {"Decided", r.DecidedAt, "Nothing"}, end}

@@ -46,6 +46,7 @@ func (f *fingerprint) addEntry(e watcher.Entry) {
 		}
 	}
 	e.Plan, e.WriteNonce, e.RollbackIntent = nil, "", nil // they have a temporary path, and keys that differ in each run
+	e.TimesByHarm = false                                 // every watch has it
 	text, err := json.Marshal(e)
 	if err != nil {
 		text = []byte(err.Error())
