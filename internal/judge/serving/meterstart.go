@@ -26,7 +26,7 @@ func NewMeter(t MeterTerms, past *picture.Past) *Meter {
 	}
 	// The past has other instants than a watch, so to go on from what is known would count some scrapes twice.
 	if isInSteps(known, past) {
-		anew := startMeter(t, past, Count{Edge: known.Edge, Usual: known.Usual}, known.From.Add(-picture.LongestScrape))
+		anew := startMeter(t, past, Count{Edge: known.Edge, Usual: known.Usual}, known.From)
 		if anew != nil && anew.count.HadTrouble() && anew.count.Bad >= halfPart*known.Bad { // or Prometheus has lost it
 			return anew
 		}
@@ -57,11 +57,10 @@ func startMeter(t MeterTerms, past *picture.Past, count Count, from time.Time) *
 
 // isInSteps reports whether the past can be read for all of some trouble, so that it can be counted anew.
 func isInSteps(known *Count, past *picture.Past) bool {
-	from := known.From.Add(-picture.LongestScrape)
 	isMissing := func(step *picture.Step) bool {
 		return step.Whole.AnswersErr != nil || step.Whole.BucketsErr != nil || step.Skipped > 0
 	}
-	return len(past.Recent) > 0 && past.Recent[0].At.Before(from) && !slices.ContainsFunc(past.Between(from, known.Until), isMissing)
+	return len(past.Recent) > 0 && past.Recent[0].At.Before(known.From) && !slices.ContainsFunc(past.Between(known.From, known.Until), isMissing)
 }
 
 // catchUp ends where the watch's own steps begin.
