@@ -301,7 +301,7 @@ func (s *stream) summedFeeds(about topic, metrics []metric) (feeds []feed) {
 			in.divisions, by = []picture.Division{about.division}, in.naming.labelsOf(about.division)
 		}
 		if about.isSplit && m.quantity&(failed|rejected) != 0 {
-			by = union(by, statusLabels)
+			by = union(by, s.withCodeLabel(statusLabels))
 		}
 		expr := aggregate("sum", withBucketLabels(m, by), s.unite(m, about.group, func(series selection) string { return s.increase(m, series, about) }))
 		if about.isSplit && !s.isPast {

@@ -110,8 +110,10 @@ func (s *NeighborSource) UnsuccessfulQueries(span time.Duration) (sum, count rul
 func (s *NeighborSource) OfRefusals() *NeighborSource {
 	var succeeded matchers
 	for _, text := range withoutEmpty(s.Errors, s.GRPC) {
-		for _, m := range matchers(s.selectors[text].Matchers()).on(slices.Concat(rpcCodeLabels, codeLabels, resultLabels)) {
-			succeeded = append(succeeded, labels.MustNewMatcher(labels.MatchRegexp, m.Name, "|"+success))
+		errors := s.selectors[text]
+		codeLabel := FindCodeLabel(errors)
+		for _, m := range matchers(errors.Matchers()).on(slices.Concat(rpcCodeLabels, codeLabels, resultLabels, withoutEmpty(codeLabel))) {
+			succeeded = append(succeeded, labels.MustNewMatcher(labels.MatchRegexp, m.Name, "|"+successIn(m.Name, codeLabel)))
 		}
 	}
 	if succeeded == nil || s.AreErrorsApart {

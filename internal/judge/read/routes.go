@@ -91,8 +91,8 @@ func joinValues(series map[string]string, names []string) (text string) {
 	return text
 }
 
-func statusOf(series map[string]string) picture.Status {
-	for _, label := range statusLabels {
+func (s *Source) statusOf(series map[string]string) picture.Status {
+	for _, label := range s.withCodeLabel(statusLabels) {
 		if name := series[label]; name != "" && !slices.Contains([]string{"none", "0", "ok", "true", "false"}, strings.ToLower(name)) {
 			return picture.Status{Label: label, Name: name}
 		}

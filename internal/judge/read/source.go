@@ -28,6 +28,8 @@ type Source struct {
 	Counter picture.OwnCounter
 	// FindsRejected asks to tell them by their status, if Rejected is nil.
 	FindsRejected bool
+	// CodeLabel is one more label that may have the status of Requests. See FindCodeLabel.
+	CodeLabel string
 	// Divides asks for splits by route, and by each label of By.
 	Divides bool
 	By      []string
@@ -132,6 +134,7 @@ func (s *Source) Merge(o *Source) {
 	s.Requests = cmp.Or(s.Requests, o.Requests)
 	s.Rejected = cmp.Or(s.Rejected, o.Rejected)
 	s.FindsRejected = s.FindsRejected || o.FindsRejected
+	s.CodeLabel = cmp.Or(s.CodeLabel, o.CodeLabel)
 	s.Unavailable = cmp.Or(s.Unavailable, o.Unavailable)
 	if s.Failures == nil || s.Failures.IsForProbes {
 		s.Failures = cmp.Or(o.Failures, s.Failures)

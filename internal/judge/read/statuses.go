@@ -22,15 +22,15 @@ func (v *survey) statusFeeds() []feed {
 	if !v.FindsRejected || v.Rejected != nil || v.Requests == nil {
 		return nil
 	}
-	expr := aggregate("count", slices.Concat(rpcCodeLabels, codeLabels, resultLabels), v.all(v.Requests).over("count_over_time", seriesMemory))
+	expr := aggregate("count", v.withCodeLabel(slices.Concat(rpcCodeLabels, codeLabels, resultLabels)), v.all(v.Requests).over("count_over_time", seriesMemory))
 	return []feed{{topic: topic{subject: aboutAnswers}, expr: expr, add: func(one rules.Sample) { v.statuses = append(v.statuses, one.Labels) }}}
 }
 
 // learnRejected selects what is neither a success nor an error. A mesh has two labels for that, because gRPC fails with HTTP's 200.
 func (v *survey) learnRejected() {
 	m := &v.layout.answers.rejected
-	for _, names := range [][]string{rpcCodeLabels, slices.Concat(codeLabels, resultLabels)} {
-		if i := slices.IndexFunc(names, v.statuses.hasSuccess); i >= 0 {
+	for _, names := range [][]string{rpcCodeLabels, v.withCodeLabel(slices.Concat(codeLabels, resultLabels))} {
+		if i := slices.IndexFunc(names, v.hasSuccess); i >= 0 {
 			m.selector, m.or = v.selectRejected(names[i]), m.selector
 		}
 	}
@@ -38,8 +38,11 @@ func (v *survey) learnRejected() {
 
 var successMatcher = labels.MustNewMatcher(labels.MatchRegexp, "", success)
 
-func (l listing) hasSuccess(label string) bool {
-	return slices.ContainsFunc(l, func(series map[string]string) bool { return successMatcher.Matches(series[label]) })
+func (v *survey) hasSuccess(label string) bool {
+	return slices.ContainsFunc(v.statuses, func(series map[string]string) bool {
+		isOfDNS := label == v.CodeLabel && series[label] == successOfDNS
+		return isOfDNS || successMatcher.Matches(series[label])
+	})
 }
 
 func (s *Source) selectRejected(label string) *promql.Selector {
@@ -47,7 +50,7 @@ func (s *Source) selectRejected(label string) *promql.Selector {
 	if f := s.Failures; f != nil {
 		notFailed = append(s.leaveOut(f.Errors, label), s.leaveOut(f.GRPC, label)...)
 	}
-	others := "|" + success
+	others := "|" + successIn(label, s.CodeLabel)
 	if label == "response_code" { // Envoy writes 0 if there was no answer
 		others = strings.Replace(others, "|0|", "|", 1)
 	}

@@ -92,6 +92,9 @@ func (r *rule) askForErrors() {
 	failures := &read.Failures{Errors: failed, IsForProbes: true}
 	if own := r.source.Requests; own != nil && own.String() == all.String() {
 		r.source.Failures = failures
+		if r.settings.RefusalsRollBack && failed.MetricName() == all.MetricName() {
+			r.source.CodeLabel = read.FindCodeLabel(failed)
+		}
 		return
 	}
 	if !r.judgesProbes {

@@ -26,6 +26,8 @@ type app struct {
 	past      float64            // 0: 40 minutes
 	routes    map[string]float64 // requests a second; the route "" has no label
 	answer    func(*demand)
+	codeLabel string // empty: code
+	success   string // empty: 200
 	// Scrapes fail in these times. After a restart, another process answers.
 	unscraped, restarts []minutes
 	seed                uint64
@@ -35,7 +37,7 @@ type minutes struct{ from, until float64 }
 
 func (m minutes) contains(minute float64) bool { return m.from < minute && minute <= m.until }
 
-// demand is one second of a route. What isn't in codes gets 200.
+// demand is one second of a route. What isn't in codes succeeds.
 type demand struct {
 	minute float64
 	route  string
@@ -113,11 +115,11 @@ func (a app) serve(random *rand.Rand, minute float64, sums, rises map[string]flo
 		for _, share := range d.codes {
 			good -= share
 		}
-		d.codes["200"] = max(0, good)
+		d.codes[cmp.Or(a.success, "200")] = max(0, good)
 		for _, code := range slices.Sorted(maps.Keys(d.codes)) {
 			count := drawCount(random, d.codes[code]*d.rate/float64(max(1, a.instances)))
 			if count > 0 {
-				sums[fmt.Sprintf("http_requests_total{handler=%q, code=%q, ", route, code)] += count
+				sums[fmt.Sprintf("http_requests_total{handler=%q, %s=%q, ", route, cmp.Or(a.codeLabel, "code"), code)] += count
 			}
 			if minute > 0 {
 				rises[code] += count

@@ -113,6 +113,22 @@ func TestOtherRefusalsRollNothingBack(t *testing.T) {
 	}))
 }
 
+func TestRefusalsKeepToThePlansOtherKeys(t *testing.T) {
+	refusing := func(plan, script string) appStory {
+		return appStory{apps: []app{shop(oneRoute, answering("404", 1, fromRelease))}, plan: ofEdition + plan, script: script}
+	}
+	mended := shop(oneRoute, answering("404", 1, minutes{0, 3}))
+	mended.restarts = append(mended.restarts, minutes{2.95, 3}, minutes{8.95, 9})
+	runAppStories(t, testsize.Cases(map[string]appStory{
+		"the mode shadow":      refusing("mode = 'shadow'", staysLive+"\nexpect no message to=pager"),
+		"the mode notify":      refusing("mode = 'notify'", staysLive+"\nexpect message \"refused or redirected\""),
+		"a limit for errors":   refusing("[[rule]]\nkind = 'error-rate'\nmax = '2%'\nwindow = '5m'", soonGoesBack),
+		"a warning":            refusing("[[rule]]\nkind = 'work'\nseverity = 'warning'", staysLive),
+		"a longer for":         refusing("[[rule]]\nkind = 'work'\nfor = '6m'", "advance 5m\nexpect no rollback\nadvance 4m\nexpect rollback 1.0"),
+		"the release after it": underEdition("advance 9m\nexpect rollback 1.0\nannounce 1.2 by=eve service=shop\nadvance 14m\nexpect outcome passed", mended),
+	}))
+}
+
 func TestACanaryThatRefusesGoesBack(t *testing.T) {
 	const series = `load 15s from -40m
   http_requests_total{job="shop", version="1.0", instance="a", code="200"} 0+600x240

@@ -9,14 +9,10 @@ import (
 
 // offerRefusals returns comments that follow the plan's rules. Only the team knows if its clients can cause refusals.
 func offerRefusals(c *survey.Candidate) string {
-	rejected, areCounted := c.FindRefusals()
-	if !areCounted {
+	if !c.CountsRefusals() {
 		return ""
 	}
 	settings := []setting{{key: "severity", value: quoteTOML(rules.SeverityCritical.String())}}
-	if rejected != "" {
-		settings = append(settings, setting{key: "rejected", value: quoteTOML(rejected)})
-	}
 	const offer = "# If refusals such as 401, 429 or a class such as 4xx replace successes, you are only asked. To roll back without a question, uncomment:\n"
 	if c.Proxy != "" { // its plan ends in that rule
 		return offer + commentOut(formatSettings(settings))

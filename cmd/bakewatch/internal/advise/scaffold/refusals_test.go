@@ -15,7 +15,7 @@ func TestUncommentedLinesMakeRefusalsCritical(t *testing.T) {
 		"preset":      {`http_requests_total{code="200"} 90`, []string{refusalsOffer, "!rejected"}},
 		"grpc":        {`grpc_server_handled_total{grpc_code="OK"} 90`, []string{refusalsOffer, "!rejected"}},
 		"guess":       {`web_requests_total{status="2xx"} 90`, []string{refusalsOffer, "!rejected"}},
-		"other-label": {`web_requests_total{rc="200"} 90`, []string{`rejected = 'web_requests_total{rc=~"4.."}'`}},
+		"other-label": {`web_requests_total{rc="200"} 90`, []string{refusalsOffer, "!rejected"}},
 		"worker":      {`jobs_total{status="ok"} 90`, []string{"!" + refusalsOffer}},
 		"no-status":   {`web_requests_total 90`, []string{"!" + refusalsOffer}},
 	}
