@@ -32,6 +32,16 @@ func (f Folder) withSureProbes(service survey.Service) survey.Service {
 	return service
 }
 
+// renderProbeRule is for requests without a status. They look fine whatever users get, so they must not outvote a probe.
+func renderProbeRule(service survey.Service) string {
+	c := service.Candidates[0]
+	seesErrors := c.HasPreset() || c.Guess.Errors != "" || c.Front != nil
+	if seesErrors || c.Guess.Requests == "" || service.Blackbox.Selector == "" {
+		return ""
+	}
+	return renderRule(blackboxKind, setting{"severity", quoteTOML(rules.SeverityCritical.String()), "only a probe sees failures, so it needs no second signal"})
+}
+
 // offerProbes returns comments that must come before the plan's rules.
 func offerProbes(b survey.Blackbox) string {
 	if b.Selector != "" || len(b.Unmatched) == 0 {

@@ -135,6 +135,28 @@ func TestAServiceThatIsOnlyProbedGetsThePreset(t *testing.T) {
 	expectText(t, formatResults(f.runInit()), "home: to change", "it sees only probes")
 }
 
+func TestAProbeNeedsNoSecondSignalWhereRequestsHaveNoStatus(t *testing.T) {
+	t.Parallel()
+	f := newInitFixture(t)
+	f.addTarget("blind", `web_requests_total 9`, 40)
+	f.addTarget("unprobed", `web_requests_total 9`, 40)
+	f.addTarget("seeing", `web_requests_total{code="200"} 9`, 40)
+	f.addScrapedService(`job="preset",instance="a"`)
+	for _, service := range []string{"blind", "seeing", "preset"} {
+		f.addProbes(fmt.Sprintf(`instance="https://%s.example.com/"`, service))
+	}
+	f.runInit()
+	for _, plan := range f.loadPlans() {
+		probes, _ := plan.FindRule("blackbox")
+		_, hasInstances := plan.FindRule("instances")
+		if probes.IsRaised != (plan.Service == "blind") || !hasInstances {
+			t.Error(f.readFile(plan.File))
+		}
+	}
+	f.checkLive()
+	expectText(t, formatResults(f.runInit()), "!to change")
+}
+
 func TestAnOlderPlanIsToldOfItsProbe(t *testing.T) {
 	t.Parallel()
 	f := newInitFixture(t)
