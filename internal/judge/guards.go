@@ -159,7 +159,7 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 		f.Witness.Testify(c)
 	}
 	if r.Group != nil && c.Measure == picture.Rejections {
-		r.Group.testifyRefusals(c)
+		r.testifyRefusals(c)
 	}
 	if r.Group != nil && c.AtMax.Window > 0 {
 		r.Group.book.TestifyAtMax(&c.Account, f.Focus.Route)

@@ -14,19 +14,20 @@ func (r *Rule) suspectsRefusals() bool {
 // claimsRefusals reports whether they do.
 func (r *Rule) claimsRefusals() bool { return r.Case != nil && r.Case.Measure == picture.Rejections }
 
-// testifyRefusals takes their measure wherever that of errors is taken. Without that, the guards would be blind, so they only ask.
-func (g *Group) testifyRefusals(c *guard.Case) {
+// testifyRefusals takes their measure wherever that of errors is taken. Without a sound one, the guards would be blind, so they only ask.
+func (r *Rule) testifyRefusals(c *guard.Case) {
+	g := r.Group
 	measured := course.Account{Claim: c.Claim, Release: c.Release, Incident: c.Incident}
 	measured.Old.Name = c.Old.Name
 	g.book.Testify(&measured, "")
-	if !measured.Course.IsClear {
+	if !measured.Course.IsClear || r.hasUnsoundCounts {
 		c.Measure, c.Loss.AreNoErrors = picture.Unnamed, true
 		return
 	}
 	c.Account = measured
 	c.Release.FollowsLastingHarm = g.followsLastingHarm
-	for _, r := range g.Members {
-		if follower, is := r.judge.(controlFollower); is && !r.readsDurations {
+	for _, member := range g.Members {
+		if follower, is := member.judge.(controlFollower); is && !member.readsDurations {
 			c.WarmUp = follower.WarmUp()
 		}
 	}

@@ -65,6 +65,7 @@ type Rule struct {
 	lastEValue       float64 // at the last verdict
 
 	doRefusalsRollBack bool
+	hasUnsoundCounts   bool // at the last verdict, counters had fallen without a known restart
 }
 
 // StartRule starts a rule by itself. That is enough for a plain limit, but only Plan.Combine lets a test prove a breach.

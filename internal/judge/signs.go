@@ -42,6 +42,7 @@ func (s signs) limitByPlanAndData(j judged) {
 	if j.Verdict == rules.VerdictBreached && j.rule.origin == rules.OriginAdded {
 		unlistedRule.Limit(j.Evaluation)
 	}
+	j.rule.hasUnsoundCounts = s.has(rules.SignCountersFell) || s.has(rules.SignSeveralProcesses)
 	j.rule.allowForPastGap(j.Evaluation)
 }
 

@@ -1,8 +1,10 @@
 package plantest_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 )
@@ -136,6 +138,27 @@ load 15s
   http_requests_total{job="shop", version="1.1", instance="b", code="404"} 0+60x80
 `
 	timeline{plan: ofEdition, script: soonGoesBack}.run(t, series)
+}
+
+// Three processes answer at one address. Each refused requests only at its start, so their jumps look like new refusals.
+func TestRefusalsInUnsoundCountsRollNothingBack(t *testing.T) {
+	const series = `load 15s from -40m
+  http_requests_total{job="shop", version="1.0", instance="a", code="200"} 0+600x240
+load 15s
+  http_requests_total{job="shop", version="1.1", instance="b", code="200"} _ 2 16 6 18 10 27 31 36 72 45 22 24 58 28 67 72 136 36 152 90 94 176 46 192 50 117 54 56 58 240 248 64 148 272 70 162 296 76 312 80
+  http_requests_total{job="shop", version="1.1", instance="b", code="404"} _ 50 900 100 400 100 400 400 400 900 400 100 100 400 100 400 400 900 100 900 400 400 900 100 900 100 400 100 100 100 900 900 100 400 900 100 400 900 100 900 100
+`
+	timeline{plan: ofEdition, script: "advance 9m\nexpect no rollback"}.run(t, series)
+}
+
+func TestARareRouteThatReturnsAfterARestartIsNoFallenCounter(t *testing.T) {
+	stories := map[string]appStory{}
+	for seed := range uint64(2) {
+		a := shop(map[string]float64{"/": 3, "/orders": 2, "/rare": 0.02}, answering("500", 1, fromRelease, "/orders"))
+		a.scrape, a.seed = 5*time.Second, seed // a step then has the last samples of the old process, and the first of the new one
+		stories[fmt.Sprint("seed ", seed)] = underEdition("advance 4m\nexpect rollback 1.0\nexpect no message \"A counter fell\"", a)
+	}
+	runAppStories(t, stories)
 }
 
 func TestAPassNamesAChangedShareOfSuccesses(t *testing.T) {
