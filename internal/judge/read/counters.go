@@ -70,6 +70,19 @@ type track struct {
 	skipped   float64         // see picture.Step
 	isRenamed bool            // another track goes on for it
 	bounds    []picture.Bound // of the last step
+	// mayBeOfOld says that it didn't fall when its owner was reset. The step may have had the last sample of the old process.
+	mayBeOfOld bool
+}
+
+// follow is count, and returns what the movement says about the owner.
+func (t *track) follow(gap time.Duration) movement {
+	moved := t.count(gap)
+	isKnownReset := t.mayBeOfOld
+	t.mayBeOfOld = moved == grew && !t.readAt.IsZero() // until the owner's movement is known
+	if isKnownReset {
+		return grew
+	}
+	return moved
 }
 
 // set notes a counter's value at this step.

@@ -100,7 +100,7 @@ func (t *table) count(at time.Time) {
 			tr.count(0)
 		case !o.isBehind():
 			hasNewTracks = hasNewTracks || tr.readAt.IsZero()
-			o.movement = max(o.movement, tr.count(t.readAt.Sub(cmp.Or(tr.readAt, t.readAt))))
+			o.movement = max(o.movement, tr.follow(t.readAt.Sub(cmp.Or(tr.readAt, t.readAt))))
 		}
 	}
 	if t.readAt.IsZero() && t.detail != summed {
@@ -114,6 +114,7 @@ func (t *table) count(at time.Time) {
 	for _, tr := range t.order {
 		if tr.isPresent {
 			tr.readAt, tr.owner.readAt, t.filledAt = at, at, at
+			tr.mayBeOfOld = tr.mayBeOfOld && tr.owner.movement == wasReset
 		} else if tr.owner.movement == wasReset {
 			tr.readAt = time.Time{} // it has ended with its process
 		}
