@@ -1,11 +1,11 @@
-# Images are pinned by digest. To see a newer one: docker buildx imagetools inspect IMAGE:TAG
+# Go's image is pinned by its version, and the last stage's by digest. To see a digest: docker buildx imagetools inspect IMAGE:TAG
 
 # The build can't see Git. Pass --build-arg VERSION="$(make -s version)" --build-arg REVISION="$(git rev-parse HEAD)".
 ARG VERSION=0.6.0-dev
 ARG REVISION=unknown
 
 # The binaries are static, so the last stage needs no C library, shell or package manager.
-FROM golang:1.26.8@sha256:eb36c1664dd974cde625f736e02c204383deebe03977365caaec5bf49f794348 AS go
+FROM golang:1.27.5 AS go
 WORKDIR /src
 
 # For the chart's helm.rollback. This stage runs beside the next, and again only if the pin changes.

@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: { persist-credentials: false }
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
-        with: { go-version: 1.26.8, cache-dependency-path: "**/go.sum" }
+        with: { go-version: 1.27.5, cache-dependency-path: "**/go.sum" }
 
       # It gets Kubernetes.
       - name: Get micromamba

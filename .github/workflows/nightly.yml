@@ -15,13 +15,18 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
-        with: { go-version: 1.26.8, cache-dependency-path: "**/go.sum" }
+        with: { go-version: 1.27.5, cache-dependency-path: "**/go.sum" }
 
       # Without it, the tests with Kubernetes and Gitea are skipped.
       - name: Get micromamba
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
           sudo ln -s "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
+
+      - name: Get Node.js
+        run: |
+          micromamba create --yes --prefix "$RUNNER_TEMP/node" --override-channels --channel conda-forge nodejs=26
+          echo "$RUNNER_TEMP/node/bin" >>"$GITHUB_PATH"
 
       # Without it, the tests with Argo CD get no network of their own, and are skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
