@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/alertmanager/config"
 	"github.com/prometheus/alertmanager/eventrecorder"
 	"github.com/prometheus/alertmanager/inhibit"
+	"github.com/prometheus/alertmanager/labelset"
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -39,7 +40,7 @@ func TestShippedInhibitRuleMutesOnlyWhatBakewatchPagesFor(t *testing.T) {
 				}
 			}
 			own := model.LabelSet{"alertname": c.alertName, "service": c.service, "environment": "production"}
-			if muted := real.startShippedInhibitRule().Mutes(t.Context(), own); muted != c.wantMuted {
+			if muted := real.startShippedInhibitRule().Mutes(t.Context(), labelset.FromModel(own)); muted != c.wantMuted {
 				t.Errorf("muted: %t, want %t", muted, c.wantMuted)
 			}
 		})

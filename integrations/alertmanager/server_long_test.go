@@ -15,9 +15,9 @@ import (
 	apiv2 "github.com/prometheus/alertmanager/api/v2"
 	"github.com/prometheus/alertmanager/config"
 	"github.com/prometheus/alertmanager/eventrecorder"
+	"github.com/prometheus/alertmanager/labelset"
 	"github.com/prometheus/alertmanager/provider/mem"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/common/model"
 )
 
 // inMemoryAlertmanager is Alertmanager's own API over its own store of alerts.
@@ -35,7 +35,7 @@ func newInMemoryAlertmanager(t *testing.T) *inMemoryAlertmanager {
 		t.Fatal(err)
 	}
 	t.Cleanup(store.Close)
-	api, err := apiv2.NewAPI(store, nil, nil, nil, nil, log, prometheus.NewRegistry())
+	api, err := apiv2.NewAPI(store, nil, nil, nil, log, prometheus.NewRegistry())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func newInMemoryAlertmanager(t *testing.T) *inMemoryAlertmanager {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api.Update(cfg, func(context.Context, model.LabelSet) {})
+	api.Update(cfg, func(context.Context, labelset.LabelSet) {})
 	return &inMemoryAlertmanager{t: t, apiHandler: api.Handler, alertStore: store}
 }
 
