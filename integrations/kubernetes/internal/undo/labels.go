@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -48,7 +48,7 @@ func (h *History) Relabel(w workload.Workload, target workload.Revision, contain
 			}
 		}
 		maps.DeleteFunc(old, func(key, value string) bool {
-			return value == live[key] || part == "labels" && len(validation.IsValidLabelValue(value)) > 0
+			return value == live[key] || part == "labels" && len(content.IsLabelValue(value)) > 0
 		})
 		return old
 	}
