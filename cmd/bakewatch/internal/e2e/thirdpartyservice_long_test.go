@@ -23,6 +23,9 @@ import (
 // stopGrace is for a program to save its data, as a service manager would allow.
 const stopGrace = 10 * time.Second
 
+// lowerPriority begins the script of a rollback. Many come at once, and their starts would slow down the healthy releases that still bake.
+const lowerPriority = "renice -n 19 -p $$ >/dev/null\n"
+
 // thirdPartyService is one installation of a program, with its users.
 type thirdPartyService struct {
 	Name, Job  string
@@ -91,7 +94,11 @@ func (s *thirdPartyService) deploy(version string, changes map[string]string) {
 		stopWithinGrace(s.process)
 	}
 	s.writeFiles(changes)
-	s.process, s.live = s.startScript(s.fill(s.program.Run, changes), &s.output), version
+	script := s.fill(s.program.Run, changes)
+	if !s.rolledBackAt.IsZero() {
+		script = lowerPriority + script
+	}
+	s.process, s.live = s.startScript(script, &s.output), version
 }
 
 // waitUntilItListensOrExits also accepts the unused port, to which a mistake may move the program.
