@@ -23,11 +23,6 @@ jobs:
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba
           sudo ln -s "$RUNNER_TEMP/mamba/bin/micromamba" /usr/local/bin/
 
-      - name: Get Node.js
-        run: |
-          micromamba create --yes --prefix "$RUNNER_TEMP/node" --override-channels --channel conda-forge nodejs=26
-          echo "$RUNNER_TEMP/node/bin" >>"$GITHUB_PATH"
-
       # Without it, the tests with Argo CD get no network of their own, and are skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
 
