@@ -79,8 +79,8 @@ func startRealPrometheus(t *testing.T, jobs map[string][]string) *realPrometheus
 }
 
 // startRealPrometheusInFolder serves folder/data, such as what fleet.Fleet.Backfill wrote. It neither deletes nor
-// compacts old blocks. The configuration may be empty.
-func startRealPrometheusInFolder(t *testing.T, folder, config string) *realPrometheus {
+// compacts old blocks. The configuration may be empty. A launcher, such as nice, gets the command line as its arguments.
+func startRealPrometheusInFolder(t *testing.T, folder, config string, launcher ...string) *realPrometheus {
 	t.Helper()
 	binary, file := prometheusBinaryPathOrSkip(t), filepath.Join(folder, "prometheus.yml")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
@@ -91,10 +91,10 @@ func startRealPrometheusInFolder(t *testing.T, folder, config string) *realProme
 		t.Fatal(err)
 	}
 	address := reserved.String()
-	p := &realPrometheus{t: t, serverURL: "http://" + address, commandLine: []string{
+	p := &realPrometheus{t: t, serverURL: "http://" + address, commandLine: slices.Concat(launcher, []string{
 		binary, "--config.file=" + file, "--storage.tsdb.path=" + filepath.Join(folder, "data"), "--web.listen-address=" + address,
 		"--storage.tsdb.retention.time=1y", "--storage.tsdb.max-block-duration=2h",
-	}}
+	})}
 	p.start()
 	return p
 }

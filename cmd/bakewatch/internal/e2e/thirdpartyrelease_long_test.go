@@ -26,7 +26,7 @@ type thirdPartyRelease struct {
 func (f *thirdPartySite) startDaemonWithPlansOfInit() {
 	f.configureDaemon()
 	f.writePlansWithInit()
-	f.startDaemon("")
+	f.startDaemonAsObserver()
 	f.waitUntilActive()
 	// No version has passed yet, so only the executor can name the target.
 	for _, s := range f.released {

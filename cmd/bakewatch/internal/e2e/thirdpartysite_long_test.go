@@ -24,6 +24,10 @@ const (
 	neighborService = "neighbor"
 )
 
+// observerLauncher starts a site's Prometheus and its daemon at the lowest priority. All daemons query at the same instants, and only
+// during a watch. On shared cores, that would make each service slower from its release on, and a healthy one would rightly page.
+var observerLauncher = []string{"nice", "-n", "19"}
+
 // thirdPartySite is the services of one trial, with their prober, their Prometheus and their daemon.
 type thirdPartySite struct {
 	realSite
@@ -106,8 +110,17 @@ func (f *thirdPartySite) startUsersAndPrometheus() {
 			s.startUsers()
 		}
 	}
-	f.prometheus = startRealPrometheusInFolder(f.T, f.Dir, f.render("prometheus.yml"))
+	f.prometheus = startRealPrometheusInFolder(f.T, f.Dir, f.render("prometheus.yml"), observerLauncher...)
 	f.PrometheusURL = f.prometheus.serverURL
+}
+
+func (f *thirdPartySite) startDaemonAsObserver() {
+	self, err := os.Executable()
+	if err != nil {
+		f.Fatal(err)
+	}
+	command := slices.Concat(observerLauncher, []string{self, "run", "--config", "bakewatch.toml"})
+	startTestProgram(f.T, command[0], f.Dir, f.daemonOutput, nil, command[1:]...)
 }
 
 // listFailingProbes asks the prober, and returns the names of their modules.
