@@ -138,7 +138,8 @@ func (f *thirdPartySite) listFailingProbes(s *thirdPartyService) (modules []stri
 var proxiedServerPattern = regexp.MustCompile(`server only \S+`)
 
 func (f *thirdPartySite) causeFault(fault outageFault) {
-	nowhere := fmt.Sprint("127.0.0.1:", f.Services[0].Ports["unused"])
+	// A port is reserved only for a minute, so on 127.0.0.1 another trial's server may have it by now.
+	nowhere := fmt.Sprint("127.0.0.2:", f.Services[0].Ports["unused"])
 	switch fault {
 	case "":
 	case proberStops:
