@@ -41,6 +41,8 @@ const (
 	inHTTP     rowPlace = "http"          // of the config file
 	inSource   rowPlace = "events"
 
+	inClusterRollback rowPlace = "kubernetes" // the place of a rollback's `with` is its executor's kind
+
 	inPagerDuty    rowPlace = "pagerduty" // a channel's place is its kind too
 	inAlertmanager rowPlace = "alertmanager"
 	inChat         rowPlace = "chat without threads" // of any kind
@@ -54,6 +56,8 @@ var editionRows = []editionRow{
 	{"2027", inPlan, "page_on_harm", true},
 	{"2027", inPlan, "page_once", true},
 	{"2027", inPlan, "wait_for_instances", true},
+	{"2027", inPlan, "watch_configmaps", true},
+	{"2027", inClusterRollback, "restore_configmaps", true},
 	{"2027", inScanRule, "new_only", true},
 	{"2027", inScanRule, "ask_without_old_scan", true},
 	{"2027", inHTTP, "guard_ready", true},
@@ -131,4 +135,22 @@ func (l *planLoader) withRuleRows(t strict.Table, kind, name string) strict.Tabl
 		l.keysOfEdition = append(l.keysOfEdition, "rule."+name+"."+key)
 	}
 	return t.WithDefaults(values, l.edition.String())
+}
+
+// withRollbackRows takes the table of a rollback. Bakewatch has copies of ConfigMaps only in a cluster that it follows.
+func (l *planLoader) withRollbackRows(t strict.Table) strict.Table {
+	_, isTable := t.Values()["with"].(map[string]any)
+	isMalformed := t.HasKey("with") && !isTable
+	if isMalformed || !l.mayHavePods() || l.daemonConfig.Executors[t.StringOrEmpty("use")].Kind.Name != string(inClusterRollback) {
+		return t
+	}
+	with := t.Subtable("with")
+	values := l.edition.defaultsIn(inClusterRollback, with)
+	if len(values) == 0 {
+		return t
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		l.keysOfEdition = append(l.keysOfEdition, "rollback.with."+key)
+	}
+	return t.WithSubtable("with", with.WithDefaults(values, l.edition.String()))
 }

@@ -91,6 +91,10 @@ type Deployment struct {
 	Image string `json:"image,omitempty"`
 	// FloatingVersions ran an image without a tag or digest, so no rollback can bring them back. No message can set it.
 	FloatingVersions []string `json:"floating,omitempty"`
+	// Differences name the settings that a followed workload changes, such as "the variable DB_HOST". No message can set it.
+	Differences []string `json:"differences,omitempty"`
+	// RollbackDoubt says why only a person can take a restart back, and how. No message can set it.
+	RollbackDoubt string `json:"rollback_doubt,omitempty"`
 
 	// These are only for reports.
 	PlannedAt    time.Time `json:"planned_at,omitzero"`   // when the version should go live

@@ -36,6 +36,8 @@ type Plan struct {
 	MaxBlindDuration   Duration `json:"blind_for"`
 	// WaitsForInstances lets an event wait for its rollout.
 	WaitsForInstances bool `json:"wait_for_instances,omitempty"`
+	// WatchesEdits makes a restart after an edit of a ConfigMap a release.
+	WatchesEdits bool `json:"watch_configmaps,omitempty"`
 	// WaitIfUnsure is how long a rollback waits for a start, or for late trouble to end; nil: the default.
 	WaitIfUnsure *Duration `json:"wait_if_unsure,omitempty"`
 	Pace         pace.Pace `json:"pace,omitempty"`

@@ -144,7 +144,7 @@ func (w *Watch) lacksRequestsToVerify(evaluations []rules.Evaluation) bool {
 // own rule finds about as much as before.
 func (w *Watch) compareWithBreach(found serving.Finding, evaluations []rules.Evaluation) serving.Result {
 	rule := w.Ruling.DecidingRuleName
-	isPartOfMore := w.RollbackResult.Leftovers.NeedPeople || w.goesBackHealthy()
+	isPartOfMore := w.RollbackResult.Leftovers.NeedPeople || w.RollbackResult.Leftovers.HasEdit || w.goesBackHealthy()
 	isOfSameTrouble := found.Rule == rule || slices.Contains(w.Ruling.BreachedRuleNames, found.Rule) || w.Ruling.PersonRollbackRequest != nil
 	switch {
 	case w.RollbackIntent.RunsFallbackInsteadOfRollback:

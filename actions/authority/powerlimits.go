@@ -113,6 +113,7 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 	if c.Deployment.IsAdjustment {
 		limit("only an adjustment", rules.PowerAsk, "Only resources or the name of a Secret changed, which may be a response to an incident.")
 	}
+	limit("an edit", rules.PowerAsk, c.Deployment.RollbackDoubt)
 	if c.WasRolledBackBefore {
 		limit("same again", rules.PowerAsk, c.Deployment.Version+" was rolled back here before.")
 	}

@@ -60,7 +60,8 @@ func hasConfigChecksum(t workload.Template) bool {
 	})
 }
 
-// checkConfigMaps is the daemon's dry run, which knows the copies. A missing one is only an error if the plan counts on it.
+// checkConfigMaps is the daemon's dry run, which knows the copies. A missing one is only an error if the plan counts on it, and
+// the ConfigMap is small enough for one.
 func (x *executor) checkConfigMaps(ctx context.Context, w workload.Workload, target workload.Revision) (caveat string, _ error) {
 	writes, err := x.planConfigMaps(ctx, w, target)
 	if slices.ContainsFunc(writes, func(write configMapWrite) bool { return write.isRequired }) {
@@ -75,7 +76,10 @@ func (x *executor) checkConfigMaps(ctx context.Context, w workload.Workload, tar
 		return "", err
 	}
 	caveat = fmt.Sprintf("there is no copy of the ConfigMap %s, so it can't go back if a release prunes or edits it", joinNames(missing))
-	if x.with.RestoreConfigMaps {
+	present, _ := getConfigMaps(ctx, x.Client, w)
+	tooLarge := undo.ListTooLarge(present)
+	isCopyDue := slices.ContainsFunc(missing, func(name string) bool { return !slices.Contains(tooLarge, name) })
+	if x.with.RestoreConfigMaps && isCopyDue {
 		return "", errors.New(caveat)
 	}
 	return ", but " + caveat, nil

@@ -14,19 +14,19 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
-var configMapResource = schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}
+var configMapResource = edits.ConfigMaps
 
 const (
 	restoredAnnotation = "bakewatch.dev/restored-for"
+	lacksRestoreText   = "the rollback's `with` lacks restore_configmaps = true"
 	storeTimeout       = 5 * time.Second // most rollbacks can do without the copies
 )
 
@@ -35,24 +35,14 @@ func (x *executor) configMaps() dynamic.ResourceInterface {
 }
 
 func getConfigMap(ctx context.Context, configMaps dynamic.ResourceInterface, name string) (*undo.ConfigMap, error) {
-	object, err := configMaps.Get(ctx, name, metav1.GetOptions{})
-	if err != nil {
-		return nil, classifyReadError(err)
-	}
-	var c undo.ConfigMap
-	return &c, runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &c)
+	c, err := edits.GetConfigMap(ctx, configMaps, name)
+	return c, classifyReadError(err)
 }
 
 // getConfigMaps returns those of the workload's template that exist.
-func getConfigMaps(ctx context.Context, client dynamic.Interface, w workload.Workload) (present []*undo.ConfigMap, _ error) {
-	for _, name := range slices.Sorted(maps.Keys(w.Template().ConfigMaps())) {
-		if c, err := getConfigMap(ctx, client.Resource(configMapResource).Namespace(w.GetNamespace()), name); err == nil {
-			present = append(present, c)
-		} else if !apierrors.IsNotFound(err) {
-			return nil, err
-		}
-	}
-	return present, nil
+func getConfigMaps(ctx context.Context, client dynamic.Interface, w workload.Workload) ([]*undo.ConfigMap, error) {
+	present, err := edits.GetConfigMaps(ctx, client, w)
+	return present, classifyReadError(err)
 }
 
 func (x *executor) loadHistory(ctx context.Context, w workload.Workload, target workload.Template) (history undo.History, _ error) {
@@ -73,6 +63,9 @@ type configMapWrite struct {
 
 // planConfigMaps refuses a revision whose pods can't start. A ConfigMap that Bakewatch may not read doesn't stop a rollback.
 func (x *executor) planConfigMaps(ctx context.Context, w workload.Workload, target workload.Revision) (writes []configMapWrite, _ error) {
+	if x.isRestart(w) && x.hasVersion(w, w.Template(), x.subject.FromVersion) && !x.hasVersion(w, w.Template(), x.subject.TargetVersion) {
+		return x.planRestart(ctx, w)
+	}
 	history, storeErr := x.loadHistory(ctx, w, target.Template)
 	isRequired := target.Template.ConfigMaps()
 	for _, name := range slices.Sorted(maps.Keys(isRequired)) {
@@ -111,45 +104,12 @@ func (x *executor) whyNotRestored(ctx context.Context, w workload.Workload, live
 // findObstacle is the part of whyNotRestored that is known before a release.
 func (x *executor) findObstacle(ctx context.Context, w workload.Workload, live *undo.ConfigMap) string {
 	switch {
-	case live.Immutable:
-		return "it is immutable"
-	case !x.with.RestoreConfigMaps && x.with.Through != "":
+	case live.Immutable, x.with.RestoreConfigMaps:
+		return edits.FindObstacleInPlace(ctx, x.Client, w, live)
+	case x.with.Through != "":
 		return "the sync didn't go back as a whole"
-	case !x.with.RestoreConfigMaps:
-		return "the rollback's `with` lacks restore_configmaps = true"
 	}
-	switch user, err := x.findOtherUser(ctx, w, live.Name); {
-	case err != nil:
-		return fmt.Sprintf("Bakewatch can't see what else uses it: %v", err)
-	case user != "":
-		return user + " uses it too"
-	}
-	return ""
-}
-
-// findOtherUser looks at pods too, which stand for Jobs, and for the kinds that Bakewatch may not list.
-func (x *executor) findOtherUser(ctx context.Context, w workload.Workload, configMap string) (string, error) {
-	ownLabels, _ := labels.ConvertSelectorToLabelsMap(w.LabelSelector())
-	for _, kind := range slices.Concat(workloadKinds, []workload.Kind{{Name: "Pod", Resource: podResource}}) {
-		isPod := kind.Resource == podResource
-		list, err := x.Client.Resource(kind.Resource).Namespace(x.namespace).List(ctx, metav1.ListOptions{})
-		if !isPod && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) {
-			continue
-		} else if err != nil {
-			return "", classifyReadError(err)
-		}
-		for _, object := range list.Items {
-			other := workload.Workload{Kind: kind, Unstructured: &object}
-			template, isOwn := other.Template(), other.ID() == w.ID() || other.ID() == argo.WorkloadRef(w)
-			if isPod {
-				template, isOwn = object.Object, ownLabels.AsSelector().Matches(labels.Set(object.GetLabels()))
-			}
-			if _, isUser := template.ConfigMaps()[configMap]; isUser && !isOwn {
-				return other.String(), nil
-			}
-		}
-	}
-	return "", nil
+	return lacksRestoreText
 }
 
 // restoreStableConfigMaps comes before an abort, which starts pods of the stable revision. It never stops the abort.

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -49,13 +50,17 @@ func (x *executor) describeLeftovers(ctx context.Context, w workload.Workload, t
 		putBack = undo.ListAdded(map[string]any(bad), map[string]any(target.Template))
 	}
 	history, _ := x.loadHistory(ctx, w, target.Template)
+	release := x.starts().ReleaseOf(edits.Identify(bad))
 	for _, name := range slices.Sorted(maps.Keys(target.Template.ConfigMaps())) {
+		applied, isApplied := edits.FindEdit(release.Edits, name)
 		switch live, err := getConfigMap(ctx, x.configMaps(), name); {
 		case apierrors.IsNotFound(err) && target.Template.ConfigMaps()[name]:
 			notes = append(notes, fmt.Sprintf("The ConfigMap %s/%s is gone, so new pods of %s can't start. Deploy it again.", x.namespace, name, x.subject.TargetVersion))
 		case apierrors.IsNotFound(err):
 		case err != nil:
 			notes = append(notes, fmt.Sprintf("Check whether the ConfigMap %s was edited. Bakewatch can't read it: %v.", name, err))
+		case release.IsRestart && isApplied:
+			notes = append(notes, x.describeEdit(applied, live.Hash()), describeTakenFields("the ConfigMap "+name, live.ManagedFields))
 		default:
 			past := history.Find(name, target.Template, bad)
 			notes = append(notes, x.describeConfigMap(ctx, w, target, live, past), describeTakenFields("the ConfigMap "+name, live.ManagedFields))

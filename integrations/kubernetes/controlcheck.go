@@ -57,8 +57,11 @@ func (x *executor) findControlTarget(ctx context.Context, s oldpod.Situation) (w
 
 // checkOldSettings refuses old code on new settings: if those are to blame, it fails too, and would clear the release.
 func (x *executor) checkOldSettings(ctx context.Context, w workload.Workload, target workload.Revision) error {
-	if target.Template.Hash() == w.Template().Hash() { // a check before the release
+	if x.hasVersion(w, w.Template(), x.subject.TargetVersion) { // a check before the release
 		return nil
+	}
+	if applied := x.listEdits(w.Template()); len(applied) > 0 {
+		return fmt.Errorf("its ConfigMap %s was edited in place, so the old pod would run on new settings", applied[0].Name)
 	}
 	if !maps.Equal(listSecretChecksums(target.Template), listSecretChecksums(w.Template())) {
 		return errors.New("the release changed the checksum of a Secret, so the old pod may run on new settings")

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -11,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/stall"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -29,6 +31,7 @@ type executor struct {
 	namespace, name string
 	createdAt       time.Time
 	recordHold      func(ctx context.Context, heldObject string) error // may be nil
+	loadedStarts    atomic.Pointer[edits.Starts]
 
 	// What Rollback remembers between its calls.
 	firstSeenConfiguration          string
@@ -38,6 +41,7 @@ type executor struct {
 	deletedPods                     []string
 	ownersBefore                    undo.Owners
 	restoredRevision                string
+	isUndoingRestart                bool
 	hasTriedConfigMaps              bool
 	isWriteComplete                 bool
 	stepOutcome                     stepOutcome
@@ -61,6 +65,9 @@ func (x *executor) LiveVersion(ctx context.Context) (string, error) {
 	}
 	w, err := x.getWorkload(ctx)
 	if err != nil {
+		return "", err
+	}
+	if err := x.checkStartsAreKnown(); err != nil {
 		return "", err
 	}
 	return x.liveVersionOf(ctx, w)
@@ -100,6 +107,7 @@ func (x *executor) getWorkload(ctx context.Context) (workload.Workload, error) {
 	}
 	w := workload.Workload{Kind: x.kind, Unstructured: object}
 	if err == nil {
+		x.loadStarts(ctx, w)
 		err = argo.ResolveTemplate(ctx, x.Client, w)
 	}
 	return w, classifyReadError(err)

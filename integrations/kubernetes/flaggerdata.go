@@ -15,12 +15,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
-// isOnlyData reports whether the two versions differ only in ConfigMaps or Secrets.
-func (c canaryRollback) isOnlyData() bool {
-	from, to := c.subject.FromVersion, c.subject.TargetVersion
-	return from != to && flagger.WithoutData(from) == flagger.WithoutData(to)
-}
-
 // hasBadData reports whether the Canary's status is about the version to leave. One of the two names may lack its data.
 func (c canaryRollback) hasBadData() bool {
 	template := flagger.WithoutData(c.subject.FromVersion)

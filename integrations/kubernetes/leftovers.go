@@ -32,18 +32,32 @@ func (x *executor) FindLeftovers(ctx context.Context) release.Leftovers {
 	}
 	lostWays := x.listLostWaysIn(differences)
 	names = append(names, lostWays...)
-	if len(names) == 0 {
-		return release.Leftovers{}
+	edited := x.listEditsLeft(ctx, w, x.findBadTemplate(ctx, w))
+	left := release.Leftovers{HasEdit: len(edited) > 0}
+	edited = slices.DeleteFunc(edited, func(name string) bool { return slices.Contains(names, name) })
+	var sentences []string
+	if len(edited) > 0 {
+		slices.Sort(edited)
+		sentences = append(sentences, fmt.Sprintf("An edit that the old pods of %s hadn't read is still there: %s.", x.subject.TargetVersion, joinNames(edited)))
 	}
-	slices.Sort(names)
-	text := fmt.Sprintf("The release changed what the pods of %s need, and that isn't back: %s.", x.subject.TargetVersion, joinNames(names))
-	if len(lostWays) > 0 {
-		return release.Leftovers{Text: text + " Requests may not reach them until you revert that.", NeedPeople: true}
+	if len(names) > 0 {
+		slices.Sort(names)
+		sentences = append(sentences, fmt.Sprintf("The release changed what the pods of %s need, and that isn't back: %s.", x.subject.TargetVersion, joinNames(names)))
 	}
-	if x.hasStartedPod(ctx, w) {
-		return release.Leftovers{Text: text + " New pods have started with it. Only you can revert it."}
+	switch {
+	case len(sentences) == 0:
+		return left
+	case len(lostWays) > 0:
+		sentences, left.NeedPeople = append(sentences, "Requests may not reach them until you revert that."), true
+	case len(names) == 0: // it may be harmless, or a fix
+		sentences = append(sentences, "If it is the cause, revert it and restart the pods.")
+	case x.hasStartedPod(ctx, w):
+		sentences = append(sentences, "New pods have started with it. Only you can revert it.")
+	default:
+		sentences, left.NeedPeople = append(sentences, "A new pod may not start, so revert it before one is replaced."), true
 	}
-	return release.Leftovers{Text: text + " A new pod may not start, so revert it before one is replaced.", NeedPeople: true}
+	left.Text = strings.Join(sentences, " ")
+	return left
 }
 
 func (x *executor) compareWithGoodSync(ctx context.Context, w workload.Workload) (_ []argocd.Result, ok bool) {

@@ -14,7 +14,7 @@ func (x *executor) RollbackNotes(ctx context.Context) []string {
 	if x.stepOutcome.isDone { // the tool knows of the rollback, so only a hold is left to tell
 		return append(x.stepOutcome.notes, x.gitOps.Notes(ctx, w.Unstructured, x.subject.FromVersion, x.heldOwner.Name != "")...)
 	}
-	if canary := (canaryRollback{executor: x}); canary.isOnlyData() {
+	if x.isOnlyData() && x.starts() == nil { // a canary of Flagger
 		return []string{"Only a ConfigMap or Secret changed. Revert it in your source too, or the next canary runs with it."}
 	}
 	return slices.Concat(x.stepOutcome.notes, x.gitOpsNotes(ctx, w), x.configurationNotes(ctx, w))

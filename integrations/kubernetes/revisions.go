@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
@@ -22,13 +23,33 @@ func (x *executor) versionOf(w workload.Workload, t workload.Template) (workload
 		return version, actions.MarkErrorPermanent(err)
 	}
 	names := append([]string{x.subject.FromVersion, x.subject.TargetVersion}, strings.Fields(x.subject.KnownConfigurations)...)
-	names = slices.DeleteFunc(names, func(name string) bool { return !version.IsCalled(flagger.WithoutData(name)) })
-	if i := slices.IndexFunc(names, hasConfiguration); i >= 0 {
-		version.Name = names[i]
-	} else if len(names) > 0 && !slices.Contains(names, version.Name) {
-		version.Name = names[0]
+	start, isKnown := x.starts().Find(edits.Identify(t))
+	if !isKnown {
+		version.Name = chooseName(version, names)
+		return version, nil
+	}
+	for i, name := range names {
+		names[i] = flagger.WithoutData(name)
+	}
+	named := version
+	named.Configuration = start.Release.Configuration
+	version.Name = chooseName(named, names)
+	if start.Release.Data != "" {
+		version.Name = flagger.WithData(version.Name, start.Release.Data)
 	}
 	return version, nil
+}
+
+// chooseName returns the version's own name if none of the lane's fits.
+func chooseName(version workload.Version, names []string) string {
+	names = slices.DeleteFunc(names, func(name string) bool { return !version.IsCalled(flagger.WithoutData(name)) })
+	if i := slices.IndexFunc(names, hasConfiguration); i >= 0 {
+		return names[i]
+	}
+	if len(names) > 0 && !slices.Contains(names, version.Name) {
+		return names[0]
+	}
+	return version.Name
 }
 
 func hasConfiguration(name string) bool {

@@ -70,6 +70,12 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
+	if err := x.checkStartsAreKnown(); err != nil {
+		return err
+	}
+	if x.awaitsReloader(w) {
+		return x.newProgressError(w, "its pods were restarted again")
+	}
 	holder, err := x.getTemplateHolder(ctx, w)
 	if err != nil {
 		return err
@@ -125,8 +131,11 @@ func (x *executor) restoreRevision(ctx context.Context, w, holder workload.Workl
 	if err := cmp.Or(checkHoldsTemplate(holder), x.checkImageIsPinned(w, target.Template), err); err != nil {
 		return err
 	}
-	if err := x.holdGitOps(ctx, holder, target, writes, key); err != nil {
-		return err
+	x.isUndoingRestart = x.isRestart(w)
+	if !x.isUndoingRestart || !x.isOnlyData() { // Git knows nothing of a plain restart's mark
+		if err := x.holdGitOps(ctx, holder, target, writes, key); err != nil {
+			return err
+		}
 	}
 	if len(writes) > 0 { // if the template is refused, the bad version must not be left with the target's ConfigMaps
 		if err := x.writeTemplate(ctx, holder, target, key, metav1.DryRunAll); err != nil {

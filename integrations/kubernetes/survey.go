@@ -39,6 +39,9 @@ func (x *executor) SurveyRelease(ctx context.Context) (release.Reach, error) {
 	if err != nil {
 		return release.Reach{}, err
 	}
+	if x.isRestart(w) { // no tool has a record of it
+		return release.Reach{}, nil
+	}
 	reach, err := x.surveySync(ctx, w)
 	if !errors.Is(err, errNotSynced) {
 		return reach, err

@@ -19,6 +19,9 @@ const (
 	maxCommit = 12
 	// maxAuthors are enough to find someone to call.
 	maxAuthors = 2
+	// maxDifferences have room beside a title. A release that changes more is no small change of settings.
+	maxDifferences = 4
+	maxDifference  = 80
 )
 
 // Change is what the events of a deployment say about its content. Only people read it.
@@ -82,7 +85,7 @@ func describeTime(at, now time.Time) string {
 	return fmt.Sprintf("%s (%s ago)", at.In(now.Location()).Format(layout), rules.Duration(age.Truncate(time.Minute)))
 }
 
-// DescribeContent returns sentences about the commit, the change and its authors, or "".
+// DescribeContent returns sentences about the commit, the change, the settings that differ, and the authors, or "".
 func DescribeContent(d rules.Deployment, c Change) string {
 	c = c.With(d)
 	text, title := "", shorten(cmp.Or(c.Title, d.Goal, d.Notes), maxTitle)
@@ -98,7 +101,22 @@ func DescribeContent(d rules.Deployment, c Change) string {
 	if text != "" {
 		text += "."
 	}
+	text = strings.TrimSpace(text + " " + describeDifferences(d.Differences))
 	return strings.TrimSpace(text + " " + describeAuthors(d))
+}
+
+func describeDifferences(all []string) string {
+	if len(all) == 0 {
+		return ""
+	}
+	var names []string
+	for _, name := range all[:min(len(all), maxDifferences)] {
+		names = append(names, shorten(name, maxDifference))
+	}
+	if more := len(all) - len(names); more > 0 {
+		names = append(names, fmt.Sprint(more, " more"))
+	}
+	return "It changes " + rules.JoinAnd(names) + "."
 }
 
 func describeAuthors(d rules.Deployment) string {

@@ -35,6 +35,8 @@ type Leftovers struct {
 	NeedPeople bool `json:"needs_people,omitempty"`
 	// AreOfTimeout means that the plan's timeout stopped a script that can't be repeated.
 	AreOfTimeout bool `json:"of_timeout,omitempty"`
+	// HasEdit means that an edited ConfigMap is among them, so a rollback that doesn't help clears no release.
+	HasEdit bool `json:"edit,omitempty"`
 }
 
 // Reach is what a tool released together with a rollback's subject, and how that can go back. It names objects, never

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
@@ -101,10 +102,11 @@ func renderRollbackEnd(m *actions.Message, e messageContext) []actions.Audience 
 	m.Level = actions.LevelUrgent
 	notes := m.Lines
 	m.Lines = nil
+	addEditThatIsLeft(m, e.RollbackResult)
 	addPageLines(m, e.RollbackResult.FailureOrDoubtReason)
 	addBackground(m, w)
 	addPageLines(m, "Bakewatch doesn't try again. "+next+" Details: bakewatch show "+m.Watch)
-	addChatLines(m, notes...)
+	addChatLines(m, slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(m.Lines, note) })...)
 	return pageAndChatAudiences
 }
 
@@ -130,6 +132,9 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		next = "Next, Bakewatch asks about the rest of the release."
 	}
 	m.Lines = nil
+	if hasEditLeft(result) && !phrase.Quotes(e.Text, result.Leftovers.Text) {
+		addEditThatIsLeft(m, result)
+	}
 	addWholeLine(m, e.Text) // its figures come last
 	if needsPeople && result.Leftovers.AreOfTimeout && !phrase.Quotes(e.Text, result.Leftovers.Text) {
 		addWholeLine(m, result.Leftovers.Text)
@@ -148,7 +153,9 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		addPageLines(m, explainWorsening(m, e.Lane, next)...)
 		addPageLines(m, "Evidence: bakewatch explain "+m.Watch)
 	} else {
-		addPageLines(m, explainResult(m, e.Recovery)...)
+		if !hasEditLeft(result) || e.Recovery == serving.Partial {
+			addPageLines(m, explainResult(m, e.Recovery)...)
+		}
 		addPageLines(m, next+" Evidence: bakewatch explain "+m.Watch)
 	}
 	switch {

@@ -34,6 +34,7 @@ func addSituation(m *actions.Message, w *watcher.Watch, latest []rules.Evaluatio
 	addPageLines(m, comparison...)
 	addImpact(m, w, shown)
 	addDeployment(m, w)
+	addWholeLine(m, describeRollbackDoubt(w))
 	addCause(m, *w.Ruling, joinSentences(append(comparison, follows)...))
 	return describeSymptom(w, latest)
 }

@@ -3,6 +3,7 @@ package rollouts
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -47,6 +48,13 @@ func (a *announcer) updateLane(ctx context.Context, lane rules.LaneID) error {
 func (a *announcer) updateRollingLane(ctx context.Context, r record, s *snapshot) (err error) {
 	if r.Workload != s.id() && !a.isNewlyCreated(s) || r.predatesNameOf(s) {
 		r = r.withExistingWorkload(s)
+	}
+	r, err = a.followEdits(ctx, r, s)
+	if errors.Is(err, errOutdated) {
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	change := r.PlanChange
 	for _, missed := range a.findMissedRollouts(ctx, r, s) {
@@ -102,6 +110,7 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		if r.Version != before.Version {
 			r.Helm = a.findHelmUpgrade(before, s)
 			r.PlanChange = r.PlanChange.withRelease(r.Version, a.Now())
+			r.Differences = a.listDifferences(ctx, r, s)
 		}
 		r = r.withRevisionFacts(s, event)
 		r.IsOutOfSight = r.IsOutOfSight || s.hasLostPlan
@@ -113,6 +122,7 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 			event.EventSource, event.Release = a.Source.Name, r.Helm.ReleaseID()
 			a.markIrreversible(event, s)
 			r.PlanChange.mark(event)
+			r.describeContent(event, s)
 			r.Unmarked = nameIfUnmarked(*event)
 			if err := a.Announce(ctx, *event); err != nil {
 				return r, err

@@ -40,6 +40,15 @@ type Config struct {
 	OnListed func()
 	// Deriver is optional. Its plans are not among Plans.
 	Deriver Deriver
+	// Edits is optional. With it, the edits of ConfigMaps are part of the release that applies them.
+	Edits interface {
+		// Get and Put are those of the executors' kubernetes.ConfigMapStore.
+		Get(ctx context.Context, key string) (value []byte, storedAt time.Time, err error)
+		Put(ctx context.Context, key string, value []byte, lifetime time.Duration) error
+		// ReadPlan says whether a restart after an edit is watched, and whether its rollback restores ConfigMaps.
+		ReadPlan(rules.LaneID) (restartsCount, mayRestore bool)
+		IsWatched(context.Context, rules.LaneID) (bool, error)
+	}
 }
 
 // Store keeps the values of one source across restarts and replicas.
@@ -58,6 +67,7 @@ type announcer struct {
 	records         map[rules.LaneID]record
 	lanesByWorkload map[workload.ID][]rules.LaneID // those whose record names it, or once did
 	firstStartAt    time.Time                      // zero during the source's first start
+	sharedAt        map[rules.LaneID]time.Time     // see shareStarts
 
 	arePlansCurrent atomic.Bool
 	candidates      map[workload.ID]Candidate // as the Deriver knows them
@@ -67,7 +77,7 @@ type announcer struct {
 // Follow announces rollouts until ctx ends. It retries whatever fails. Only one replica may run it at a time.
 func Follow(ctx context.Context, c Config) {
 	a := &announcer{
-		Config: c, records: map[rules.LaneID]record{}, lanesByWorkload: map[workload.ID][]rules.LaneID{},
+		Config: c, records: map[rules.LaneID]record{}, lanesByWorkload: map[workload.ID][]rules.LaneID{}, sharedAt: map[rules.LaneID]time.Time{},
 		problems:     problemLog{log: c.Log, setCount: c.SetProblemCount, loggedAtBySubject: map[string]time.Time{}},
 		changedLanes: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[rules.LaneID](time.Second, 30*time.Second)),
 	}

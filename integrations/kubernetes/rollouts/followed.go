@@ -5,6 +5,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -44,13 +46,27 @@ func (a *announcer) reportFollowed(r record, s *snapshot) {
 }
 
 func (r record) nameRevision(revision workload.RevisionID) string {
+	return r.nameTemplate(edits.IdentifyRevision(revision))
+}
+
+func (r record) nameTemplate(t edits.Template) string {
+	release := r.Starts.ReleaseOf(t)
+	name := r.nameConfiguration(release.Configuration)
+	if name == "" || release.Data == "" {
+		return name
+	}
+	return flagger.WithData(name, release.Data)
+}
+
+func (r record) nameConfiguration(wanted string) string {
 	for _, name := range []string{r.Version, r.PreviousVersion, r.LastLiveVersion} {
-		if _, configuration := rules.SplitConfiguration(name); configuration == revision.Configuration {
+		name = flagger.WithoutData(name)
+		if _, configuration := rules.SplitConfiguration(name); configuration == wanted {
 			return name
 		}
 	}
 	for _, first := range r.FirstConfigurations {
-		if first.Configuration == revision.Configuration {
+		if first.Configuration == wanted {
 			return first.Name
 		}
 	}

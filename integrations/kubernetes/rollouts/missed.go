@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -29,12 +30,13 @@ func (a *announcer) findMissedRollouts(ctx context.Context, r record, s *snapsho
 	}
 	for _, revision := range revisions {
 		version, err := w.VersionOf(revision.Template, s.container)
-		switch name, _ := r.FirstConfigurations.Name(version); {
+		template := edits.Identify(revision.Template)
+		switch name, _ := r.nameRelease(version, template); {
 		case name == r.Version:
 			slices.Reverse(missed)
 			return missed
 		case err == nil && version != s.version:
-			missed = append(missed, &snapshot{TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version, substance: revision.Template.HashSubstance(), changedAt: revision.GetCreationTimestamp().UTC()})
+			missed = append(missed, &snapshot{TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version, template: template, substance: revision.Template.HashSubstance(), changedAt: revision.GetCreationTimestamp().UTC()})
 			missed[len(missed)-1].candidate = &Candidate{Reversible: revision.GetAnnotations()[workload.ReversibleAnnotation]} // controllers copy it
 		}
 	}
@@ -44,8 +46,8 @@ func (a *announcer) findMissedRollouts(ctx context.Context, r record, s *snapsho
 func (a *announcer) readRevisions(ctx context.Context, s *snapshot) (w workload.Workload, _ []workload.Revision, err error) {
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
-	w.Kind = followedKinds[slices.IndexFunc(followedKinds, func(k workload.Kind) bool { return k.Name == s.Kind })]
-	if w.Unstructured, err = a.Client.Resource(w.Kind.Resource).Namespace(s.Namespace).Get(ctx, s.Name, metav1.GetOptions{}); err != nil {
+	w, err = a.readWorkload(ctx, s)
+	if err != nil {
 		return w, nil, err
 	}
 	list, err := a.Client.Resource(w.Kind.RevisionResource).Namespace(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: w.LabelSelector()})
@@ -53,4 +55,10 @@ func (a *announcer) readRevisions(ctx context.Context, s *snapshot) (w workload.
 		return w, nil, err
 	}
 	return w, w.Revisions(list.Items), nil
+}
+
+func (a *announcer) readWorkload(ctx context.Context, s *snapshot) (w workload.Workload, err error) {
+	w.Kind = followedKinds[slices.IndexFunc(followedKinds, func(k workload.Kind) bool { return k.Name == s.Kind })]
+	w.Unstructured, err = a.Client.Resource(w.Kind.Resource).Namespace(s.Namespace).Get(ctx, s.Name, metav1.GetOptions{})
+	return w, err
 }

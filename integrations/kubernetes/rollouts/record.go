@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
@@ -26,6 +27,10 @@ type record struct {
 	// These are on the cluster's clock.
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 	FailedAt  time.Time `json:"failed_at,omitzero"`
+
+	// Starts are only kept for a workload with ConfigMaps. Differences are those of Version.
+	Starts      edits.Starts `json:"starts,omitempty"`
+	Differences []string     `json:"differences,omitempty"`
 
 	PlanChange planChange `json:"plan_change,omitzero"`
 	// FormerLanes had the workload before, the latest first. HasMoved means that another lane goes on with this record.
@@ -64,6 +69,7 @@ const (
 // withExistingWorkload remembers the version without announcing it. It is the way back from the first rollout.
 func (r record) withExistingWorkload(s *snapshot) record {
 	r.Workload, r.Phase, r.FailedAt, r.Version = s.id(), phaseUnannounced, s.failedAt, ""
+	r.Starts = nil
 	if s.versionErr == nil {
 		r.Version, r.FirstConfigurations = r.FirstConfigurations.Name(s.version)
 	}
@@ -71,9 +77,9 @@ func (r record) withExistingWorkload(s *snapshot) record {
 	return r
 }
 
-// startsNewVersion is false for scaling and `kubectl rollout restart`, and while the new template can't reach any pod.
+// startsNewVersion is false for scaling and a plain restart, and while the new template can't reach any pod.
 func (r record) startsNewVersion(s *snapshot) bool {
-	name, _ := r.FirstConfigurations.Name(s.version)
+	name, _ := r.nameRelease(s.version, s.template)
 	return name != r.Version && s.whyNotRunning() == "" && (!s.isPaused || s.state == workload.RolloutComplete)
 }
 
@@ -90,7 +96,7 @@ func (r record) nextEvent(s *snapshot, now time.Time) (*rules.Deployment, record
 }
 
 func (r record) nextRollingEvent(s *snapshot, now time.Time) (*rules.Deployment, record) {
-	name, firstConfigurations := r.FirstConfigurations.Name(s.version)
+	name, firstConfigurations := r.nameRelease(s.version, s.template)
 	changedAt := now
 	if delay := now.Sub(s.changedAt); s.changedAt.After(r.ChangedAt) && delay > minBackdating && delay < maxBackdating {
 		changedAt = later(s.changedAt, r.LastEventAt) // the lane ignores what is older than its live version

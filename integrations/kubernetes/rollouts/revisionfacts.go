@@ -34,7 +34,7 @@ func (f *revisionFacts) noteImage(name string, v workload.Version) {
 // withRevisionFacts follows each step of the record. It completes the event, if there is one.
 func (r record) withRevisionFacts(s *snapshot, event *rules.Deployment) record {
 	f := &r.Facts
-	name, _ := r.FirstConfigurations.Name(s.version)
+	name, _ := r.nameRelease(s.version, s.template)
 	isCurrent := name == r.Version && s.versionErr == nil
 	if isCurrent && f.Version != name || r.Version == "" {
 		f.IsAdjustment = f.Version != "" && s.substance != "" && f.Substance == s.substance

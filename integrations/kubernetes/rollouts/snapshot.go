@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -33,17 +34,19 @@ type snapshot struct {
 	helmWrite    helmupgrade.Write
 
 	// The rest is only read if the workload has a lane.
-	version    workload.Version
-	versionErr error
-	state      workload.RolloutState
-	isPaused   bool
-	deployedBy string
-	repairs    rules.Repairs
-	changedAt  time.Time // of the template; a guess
-	failedAt   time.Time
-	deadline   time.Duration
-	argo       *argoState   // nil for other kinds
-	canary     *canaryState // only from readCanarySnapshot
+	version       workload.Version
+	versionErr    error
+	template      edits.Template
+	hasConfigMaps bool
+	state         workload.RolloutState
+	isPaused      bool
+	deployedBy    string
+	repairs       rules.Repairs
+	changedAt     time.Time // of the template; a guess
+	failedAt      time.Time
+	deadline      time.Duration
+	argo          *argoState   // nil for other kinds
+	canary        *canaryState // only from readCanarySnapshot
 }
 
 func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
@@ -59,6 +62,8 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 	seconds, _, _ := unstructured.NestedInt64(w.Object, "spec", "progressDeadlineSeconds")
 	s.deadline = time.Duration(seconds) * time.Second
 	s.version, s.versionErr = match.readVersion(w)
+	s.template = edits.Identify(w.Template())
+	s.hasConfigMaps = len(w.Template().ConfigMaps()) > 0
 	s.substance, s.isMostlyDown = w.Template().HashSubstance(), w.IsMostlyDown()
 	switch s.state, _ = w.Rollout(); {
 	case w.HasZeroReplicas():

@@ -58,11 +58,13 @@ type RevisionID struct {
 	Owner         ID
 	Name          string
 	Configuration string // as in Version
+	RestartedAt   string // the mark of `kubectl rollout restart`
 }
 
 // IdentifyRevision reads a ReplicaSet or a ControllerRevision, and may change it.
 func IdentifyRevision(object *unstructured.Unstructured) RevisionID {
-	return RevisionID{ControllerOf(object), object.GetName(), readRevision(object).Template.hash()}
+	t := readRevision(object).Template
+	return RevisionID{ControllerOf(object), object.GetName(), t.hash(), t.metadata("annotations", "kubectl.kubernetes.io/restartedAt")}
 }
 
 // ControllerOf returns the zero ID for an object without a controller.

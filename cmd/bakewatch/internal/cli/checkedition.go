@@ -153,11 +153,23 @@ func (e *editionChanges) addPlan(before, after rules.Plan) {
 	if after.WaitsForInstances && !before.WaitsForInstances {
 		addChange(&e.Pages, before.Service, "A version that is announced before its rollout pages only after %s, and its bake begins when it appears (wait_for_instances).", after.MaxRolloutDuration)
 	}
+	e.addConfigMaps(before, after)
 	if after.Paging.Once && !before.Paging.Once {
 		addChange(&e.Pages, before.Service, "A rollback that people know of doesn't page, nor a question within 2m of an automatic one (page_once).")
 	}
 	if !slices.Equal(before.NotificationChannels.PagingChannels, after.NotificationChannels.PagingChannels) {
 		addChange(&e.More, before.Service, "Pages also go to %s, from [notify] in the config file (merge_rules).", rules.JoinAnd(after.NotificationChannels.PagingChannels))
+	}
+}
+
+func (e *editionChanges) addConfigMaps(before, after rules.Plan) {
+	_, hasPods := after.FindRule(rules.KindPods)
+	if hasPods && after.WatchesEdits && !before.WatchesEdits {
+		addChange(&e.More, before.Service, "A restart after an edit of a ConfigMap is watched (watch_configmaps).")
+	}
+	restores := func(r rules.RollbackSpec) bool { return r.ExecutorOptions["restore_configmaps"] == true }
+	if slices.ContainsFunc(after.Rollbacks, restores) && !slices.ContainsFunc(before.Rollbacks, restores) {
+		addChange(&e.More, before.Service, "A rollback also undoes the release's edits of ConfigMaps (restore_configmaps).")
 	}
 }
 

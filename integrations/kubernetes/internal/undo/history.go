@@ -21,6 +21,8 @@ const (
 type History struct {
 	Releases []release             `json:"releases"` // oldest first; a template that comes back is listed again
 	Copies   map[string]*ConfigMap `json:"copies"`   // by hash
+	// Contents are those of the current template's ConfigMaps, by name.
+	Contents map[string]Contents `json:"contents,omitempty"`
 }
 
 type release struct {
@@ -83,6 +85,7 @@ func (h *History) Observe(w workload.Workload, configMaps []*ConfigMap, now time
 		}
 	}
 	maps.DeleteFunc(current.Uses, func(name string, _ use) bool { return !isNeeded[name] }) // it runs without an optional one now
+	h.observeContents(w.Template().ConfigMaps(), configMaps, now)
 	h.keepCopies(configMaps)
 }
 
@@ -126,6 +129,11 @@ func (h *History) keepCopies(present []*ConfigMap) {
 			if i == len(h.Releases)-1 {
 				toRestore = append(toRestore, u.BeforeEdit)
 			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(h.Contents)) { // a restart may apply any of their edits
+		for _, c := range slices.Backward(h.Contents[name]) {
+			toCompare = append(toCompare, c.Hash)
 		}
 	}
 	h.Copies = map[string]*ConfigMap{}

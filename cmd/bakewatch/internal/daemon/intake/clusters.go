@@ -90,6 +90,7 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 				Source: source, Client: connection.Client, Plans: ListPlansWithWorkloads(config.Files.PlansInForce, config.Executors), ResolveAliases: config.ResolveAliases,
 				Deriver: r.Deriver.ForSource(config.DaemonConfig, source.Name),
 				Store:   rolloutStore{r.Facts, source.Name + " "}, Announce: announce,
+				Edits:      editSource{settings.ConfigMapStore{Facts: r.Facts}, owner},
 				OnFollowed: onFollowed, OnListed: func() { r.Inventory.SetListed(source.Name) },
 				SetProblemCount: setProblemCount, Now: r.Clock.Now, Log: r.Log.With("source", source.Name),
 			})
