@@ -17,12 +17,14 @@ type CurveRecorder struct {
 	current, other   *Curve
 	figures          figureCurves
 	verifiesRollback bool
+	// targetFrom is set if the version that was rolled back has no curve, as when it never served.
+	targetFrom time.Time
 }
 
 // NewCurveRecorderAfterRollback continues the curve of the version that was rolled back, which may be nil.
 func NewCurveRecorderAfterRollback(c *Curve, rollbackEndedAt time.Time) CurveRecorder {
 	if c.EndsAt().IsZero() {
-		return CurveRecorder{}
+		return CurveRecorder{targetFrom: rollbackEndedAt}
 	}
 	c = c.withEvaluation(Evaluation{EvaluatedInstant: rollbackEndedAt}) // nothing is measured during a rollback
 	if c != nil {
@@ -32,7 +34,15 @@ func NewCurveRecorderAfterRollback(c *Curve, rollbackEndedAt time.Time) CurveRec
 }
 
 // Curve returns the curve of what the last reason speaks of, or nil if nothing was measured yet.
-func (r *CurveRecorder) Curve() *Curve { return cmp.Or(r.figures.shown(), r.current) }
+func (r *CurveRecorder) Curve() *Curve {
+	c := cmp.Or(r.figures.shown(), r.current)
+	if c == nil || r.targetFrom.IsZero() {
+		return c
+	}
+	ofTarget := *c
+	ofTarget.TargetFrom = r.targetFrom
+	return &ofTarget
+}
 
 // Record adds an evaluation. One without a value is a gap. It replaces those of the same or a later instant.
 func (r *CurveRecorder) Record(e Evaluation) {

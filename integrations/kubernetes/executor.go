@@ -16,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/stall"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/release"
 )
 
 // requestTimeout leaves time to try again if the API server hangs.
@@ -89,6 +90,9 @@ func (x *executor) liveVersionOf(ctx context.Context, w workload.Workload) (stri
 			return "", err
 		}
 		live = w.TemplateAfterAbort(revisions)
+	}
+	if live == nil && state != workload.RolloutFailed {
+		return "", fmt.Errorf("%w: %s: %w", actions.ErrLiveVersionUnknowable, w, release.ProgressError{Text: progress})
 	}
 	if live == nil {
 		return "", fmt.Errorf("%w: %s: %s", actions.ErrLiveVersionUnknowable, w, progress)

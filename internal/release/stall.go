@@ -14,3 +14,8 @@ type Stall struct {
 	// IsStuck means that Text names a cause that has lasted too long for a hiccup.
 	IsStuck bool
 }
+
+// ProgressError is why an executor can't name the live version during a rollout. That is normal, and passes.
+type ProgressError struct{ Text string }
+
+func (e ProgressError) Error() string { return e.Text }

@@ -86,7 +86,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext) {
 	addCourseOfQuestion(m, e, findTimeToAnswer(e))
 	addPageLines(m, remarkOnTarget(*w.Ruling), offerAlternative(w))
 	addChatLines(m, describeRollbackDuration(w, e.ledgerBefore))
-	if votes := describeVoteCount(w.Question) + " " + explainBarredVoters(w.Question); w.Question.IsVetoCountdown {
+	if votes := joinSentences(describeVoteCount(w.Question), explainBarredVoters(w.Question, w.Deployment.DeployedBy)); w.Question.IsVetoCountdown {
 		addPageLines(m, votes)
 	} else {
 		addChatLines(m, votes)
@@ -219,14 +219,19 @@ func explainOnCallFallbacks(ruling authority.Ruling) (lines []string) {
 	return lines
 }
 
-func explainBarredVoters(q *authority.Question) string {
+func explainBarredVoters(q *authority.Question, deployedBy string) string {
 	needsMore := !q.IsVetoCountdown && !maps.Equal(q.ForChoice(authority.ChoiceKeepVersion).RequiredVotesByGroup(), q.MatchedAuthority.RequiredVotesByGroup)
 	more := "so one more vote is needed."
 	if q.IsExtraVoteOnlyToKeep {
 		more = "so one more vote is needed to keep it."
 	}
 	barred := rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release."
+	isByBot := len(q.BarredVoters) == 0 && deployedBy != ""
 	switch {
+	case isByBot && needsMore:
+		return "The deployer is no known person, " + more
+	case isByBot:
+		return ""
 	case len(q.BarredVoters) == 0 && needsMore:
 		return "It isn't known who deployed it, " + more
 	case len(q.BarredVoters) == 0:

@@ -180,6 +180,9 @@ func describeRuleThatCannotCount(w *watcher.Watch) string {
 	if deciding.Sign.MeansNoWork() || deciding.Sign == rules.SignCrashLoop { // that says why
 		return ""
 	}
+	if hasNoReadyPod(w) { // and so does this
+		return ""
+	}
 	for _, e := range w.Ruling.Evaluations {
 		spec, _ := w.Plan.FindRule(e.RuleName)
 		isMissed := spec.EnforcementMode != rules.ModeShadow && !spec.IsSideRule() && !spec.WatchesLife() && (e.Sign != rules.SignNotJudged || spec.Kind == "error-rate")
@@ -188,6 +191,15 @@ func describeRuleThatCannotCount(w *watcher.Watch) string {
 		}
 	}
 	return ""
+}
+
+// hasNoReadyPod goes by a breached rule pods, whose value is the version's ready pods.
+func hasNoReadyPod(w *watcher.Watch) bool {
+	return slices.ContainsFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool {
+		spec, _ := w.Plan.FindRule(e.RuleName)
+		isZero := e.MeasuredValue == nil || *e.MeasuredValue == 0
+		return spec.Kind == rules.KindPods && e.Verdict == rules.VerdictBreached && isZero
+	})
 }
 
 func addDeployment(m *actions.Message, w *watcher.Watch) {

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -40,8 +41,8 @@ type server struct {
 const (
 	// scannedNames are those of counters, and two that show whether the service was there.
 	scannedNames = ".+[_.](total|count|errors|failures|failed|exceptions)|up|target_info"
-	// skippedNames count no events, or are the runtime's, or come from recording rules.
-	skippedNames = ".+_(seconds_total|bytes_total|bytes_count)|go_(gc|memstats|sched)_.+|.*:.*"
+	// skippedNames count no events, or come from recording rules, or aren't the service's.
+	skippedNames = ".+_(seconds_total|bytes_total|bytes_count)|.*:.*|" + read.ForeignMetrics
 	// nameLabel keeps the metric's name, which arithmetic drops.
 	nameLabel = "bakewatch_counter"
 )

@@ -74,7 +74,7 @@ func (e *evidence) cutover() time.Time {
 func (e *evidence) Confirm() (sentence string) {
 	for _, p := range e.sorted {
 		f := p.failure
-		if f == nil || p.isMissingAt(e.at) || e.verifiesRollback {
+		if f == nil || p.isMissingAt(e.at) || e.isReplaced(p) || e.verifiesRollback {
 			continue
 		}
 		symptom := e.symptomOf(p)

@@ -36,18 +36,6 @@ func (r *rule) newEvidence(d rules.Deployment) *evidence {
 // FollowRollout tells how far the deployment has come.
 func (e *evidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 
-// findOrAddProbe returns nil if there are too many. It leaves room for those of the past, which may have had other labels.
-func (e *evidence) findOrAddProbe(labels map[string]string) *probe {
-	key := keyOf(labels)
-	if p := e.probes[key]; p != nil || len(e.probes) >= maxOthers {
-		return p
-	}
-	p := &probe{target: nameTarget(labels)}
-	i, _ := slices.BinarySearchFunc(e.sorted, p, func(a, b *probe) int { return cmp.Compare(a.target, b.target) })
-	e.probes[key], e.sorted = p, slices.Insert(e.sorted, i, p)
-	return p
-}
-
 func timeOf(s rules.Sample) time.Time { return time.UnixMilli(int64(math.Round(1000 * s.Value))) }
 
 // add takes what the runs have in common.
@@ -60,8 +48,10 @@ func (e *evidence) add(at time.Time, got []rules.QueryResult, common run) {
 	for _, s := range got[queryStatus].Samples {
 		statuses[keyOf(s.Labels)] = status(s.Value)
 	}
+	e.addProbes(at, got[querySuccess].Samples)
 	for _, s := range got[querySuccess].Samples {
-		p, key, r := e.findOrAddProbe(s.Labels), keyOf(s.Labels), common
+		key, r := keyOf(s.Labels), common
+		p := e.probes[key]
 		isResult := s.Value == 0 || s.Value == 1
 		if p == nil || !isResult {
 			continue
@@ -128,8 +118,8 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	return result.Limited()
 }
 
-// isCurrent is false for a probe that had stopped before the deployment.
-func (e *evidence) isCurrent(p *probe) bool { return !p.isMissingAt(e.deployedAt) }
+// isCurrent is false for a probe that had stopped before the deployment, or that goes on in another series.
+func (e *evidence) isCurrent(p *probe) bool { return !p.isMissingAt(e.deployedAt) && !e.isReplaced(p) }
 
 func (e *evidence) judge(p *probe) state {
 	f := p.failure

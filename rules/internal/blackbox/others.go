@@ -26,14 +26,14 @@ type otherFailure struct {
 func (o *others) add(at time.Time, failing, lastSuccesses []rules.Sample) {
 	maps.DeleteFunc(o.failing, func(_ string, f otherFailure) bool { return at.Sub(f.last) > timeToRecover })
 	for _, s := range failing {
-		key := keyOf(s.Labels)
+		key := nameTarget(s.Labels) // it outlasts the prober
 		f, isKnown := o.failing[key]
 		if !isKnown && len(o.failing) >= maxOthers {
 			o.overflowedAt = at
 			continue
 		}
 		if !isKnown {
-			f = otherFailure{target: nameTarget(s.Labels), first: at}
+			f = otherFailure{target: key, first: at}
 		}
 		f.last, f.status = at, status(s.Value)
 		o.failing[key] = f

@@ -47,8 +47,9 @@ func (e *evidence) learnRow(at time.Time, got []rules.QueryResult) {
 	}
 	isNearDeployment := rules.TimeRange{From: at.Add(-row), To: at}.OverlapsAny(e.Excluded)
 	isOfDay := e.deployedAt.Sub(at) <= picture.Day
+	e.addProbes(at, got[0].Samples)
 	for _, s := range got[0].Samples {
-		p := e.findOrAddProbe(s.Labels)
+		p := e.probes[keyOf(s.Labels)]
 		if p == nil || !(s.Value >= 0 && s.Value <= 1) {
 			continue
 		}

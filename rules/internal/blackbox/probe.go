@@ -12,6 +12,8 @@ import (
 // probe is what is known of one series of probe_success.
 type probe struct {
 	target string
+	// foundAt is the instant at which the series was first read.
+	foundAt time.Time
 	// lastAt is its last run, and pause the time between its last two.
 	lastAt time.Time
 	pause  time.Duration

@@ -42,6 +42,8 @@ const (
 	uselessShare = 0.9
 	// The last recentPast is read run by run, and the week before it in rows.
 	recentPast, week, row = 20 * time.Minute, 7 * 24 * time.Hour, 10 * time.Minute
+	// maxHandover is how long an old prober may run beside its replacement.
+	maxHandover = 10 * time.Minute
 	// longestPause is how far Prometheus looks back for a sample.
 	longestPause = 5 * time.Minute
 )

@@ -174,6 +174,9 @@ func (e *evidence) update(p *pod, s *podSeries) {
 		}
 		c.total, c.lastAt, c.lifetime = total, lastAt, lifetime
 	}
+	if s.crashes.Labels["probe"] != "" { // its Event may come after the crash
+		c.labels = s.crashes.Labels
+	}
 	p.crashes, p.byContainer[container] = c, c
 	p.runsSince = cmp.Or(s.timeOf("run", e.at), latest(p.runsSince, p.startedAt, c.lastAt))
 	p.wasReady = p.wasReady || p.isReady || p.readyChangedAt.Sub(p.startedAt) > e.patience/4

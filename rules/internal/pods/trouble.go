@@ -161,7 +161,11 @@ func (p *pod) describe() string {
 	case reason == "":
 		reason, message = "not ready", p.labels["message"]
 	}
-	return text + ": " + reason + quote(message) + "."
+	text += ": " + reason + quote(message) + "."
+	if probe := word(p.crashes.labels["probe"]); probe != "" && p.hasCrashed() {
+		text += " Kubernetes stopped it, because its " + probe + " probe failed" + quote(p.crashes.labels["probe_message"]) + "."
+	}
+	return text
 }
 
 var word = regexp.MustCompile(`^[\w-]{0,63}`).FindString

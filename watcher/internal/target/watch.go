@@ -118,6 +118,8 @@ func (w Watch) weighUnproven(spec rules.RuleSpec, e rules.Evaluation) finding {
 		return harm
 	case !isSuspected:
 		return nothing
+	case spec.Kind == rules.KindPods && e.MeasuredValue == nil: // no pod was in sight
+		return doubt
 	case spec.Kind == rules.KindWork && w.HasServed: // requests have only stayed away so far
 		return doubt
 	case e.Sign == "" && e.BadEvents > 0 && e.BadEvents < guard.NegligibleShare*e.TotalEvents:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -125,7 +126,7 @@ func (f *Follower) startLiveQuery(h *lanes.State, queue *liveQueryQueue) {
 			if t.isQueryRunning = false; t != f.currentTracker(h, f.Loop.Now()) {
 				return
 			}
-			if err != nil && !t.hasLastQueryFailed && !errors.Is(err, actions.ErrLiveVersionNotConfigured) {
+			if isFailure(err) && !t.hasLastQueryFailed {
 				f.Loop.Log.Warn("the executor can't tell which version is live", "lane", h.ID.String(), "executor", rollback.ExecutorName, "err", err)
 			}
 			t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err, f.Loop.Now())
@@ -139,6 +140,12 @@ func (f *Follower) startLiveQuery(h *lanes.State, queue *liveQueryQueue) {
 	})
 }
 
+// isFailure is false for an executor that has nothing to ask, or that sees a rollout going on.
+func isFailure(err error) bool {
+	_, isRollingOut := errors.AsType[release.ProgressError](err)
+	return err != nil && !isRollingOut && !errors.Is(err, actions.ErrLiveVersionNotConfigured)
+}
+
 func (f *Follower) planOfOpenWatchOrService(h *lanes.State) *rules.Plan {
 	if h.OpenWatch != nil {
 		return h.OpenWatch.Plan
@@ -148,7 +155,7 @@ func (f *Follower) planOfOpenWatchOrService(h *lanes.State) *rules.Plan {
 
 func (t *liveVersionTracker) recordAnswer(version string, err error, now time.Time) {
 	seen := &t.observation
-	t.hasLastQueryFailed = err != nil
+	t.hasLastQueryFailed = isFailure(err)
 	seen.IsFresh = err == nil && !t.isTooVague(version)
 	if !seen.IsFresh {
 		return

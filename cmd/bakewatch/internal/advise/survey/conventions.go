@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/BurntSushi/toml"
+
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 )
 
 //go:embed conventions.toml
@@ -39,7 +41,6 @@ type shapeConventions struct {
 	Counters          string                     `toml:"counters"`
 	Durations         anchoredPattern            `toml:"durations"`
 	HasUnit           anchoredPattern            `toml:"has_unit"`
-	Foreign           anchoredPattern            `toml:"foreign"`
 	ProbesOf          string                     `toml:"probes_of"`
 	RouteLabels       []string                   `toml:"route_labels"`
 	OtherRouteLabels  []string                   `toml:"other_route_labels"`
@@ -112,6 +113,7 @@ func (p *anchoredPattern) UnmarshalText(text []byte) (err error) {
 var (
 	conventions = mustParse[labelConventions](conventionsTOML)
 	shapes      = mustParse[shapeConventions](shapesTOML)
+	isForeign   = regexp.MustCompile("^(?:" + read.ForeignMetrics + ")$").MatchString
 	httpStatus  = conventions.Statuses[0]
 	// guessedStatuses are more than a preset's, because a guess has no power until a person has seen it.
 	guessedStatuses = slices.Concat(filter(conventions.Statuses, func(s statusConvention) bool { return s.Protocol }), shapes.Statuses)

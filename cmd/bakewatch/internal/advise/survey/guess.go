@@ -148,7 +148,7 @@ func (v *inventory) countsDurations(name string) bool {
 func (v *inventory) isOwnWork(name string, hasProtocolStatus bool) bool {
 	w, known := wordsAfter(v.service, name), shapes.Words
 	switch {
-	case shapes.Foreign.MatchString(name), w.has(known.NoWork), w.has(known.Failures):
+	case isForeign(name), w.has(known.NoWork), w.has(known.Failures):
 		return false
 	case w.has(known.Outgoing):
 		return w.has(known.Serving)

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -89,7 +90,7 @@ func (s Survey) readInventories(ctx context.Context, candidates []*Candidate) {
 			}
 		})
 	}
-	counters := probe.MetricsLike(shapes.Counters, shapes.Foreign.text)
+	counters := probe.MetricsLike(shapes.Counters, read.ForeignMetrics)
 	others := strings.Join([]string{"(" + shapes.Durations.text + ")(_sum)?", shapes.Exporter.text, shapes.ProgramUp.text, shapes.MonitoringMetrics.text}, "|")
 	ask(candidates, s.Now, "count", probe.MetricsLike(others, ""), nil, (*inventory).addOther)
 	ask(candidates, s.Now, "sum", counters, statusLabels(guessedStatuses), (*inventory).addStatus)

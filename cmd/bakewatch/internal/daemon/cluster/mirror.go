@@ -54,6 +54,7 @@ func startMirror(ctx context.Context, running *sync.WaitGroup, s Source, now fun
 		tasks = append(tasks,
 			(&feed[pod]{feedID: feedID{podResource, namespace}, mirror: m, read: readPod, history: m.pods}).run,
 			(&feed[podstate.Warning]{feedID: feedID{eventResource, namespace}, mirror: m, read: readWarning, history: m.warnings, fieldSelector: "reason=Pulling"}).run,
+			(&feed[podstate.Warning]{feedID: feedID{eventResource, namespace}, mirror: m, read: readProbeKill, history: m.warnings, fieldSelector: "reason=" + podstate.Killing}).run,
 			(&feed[podstate.Warning]{feedID: feedID{eventResource, namespace}, mirror: m, read: readWarning, history: m.warnings, fieldSelector: "type=Warning"}).run)
 		for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet} {
 			tasks = append(tasks, (&feed[workload.RevisionID]{feedID: feedID{kind.RevisionResource, namespace}, mirror: m, read: readRevision, history: m.revisions}).run)

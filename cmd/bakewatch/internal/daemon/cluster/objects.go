@@ -96,6 +96,15 @@ func readWarning(object *unstructured.Unstructured) (workload.ID, *podstate.Warn
 	return about, &podstate.Warning{Reason: text(event, "reason"), Message: message, LastAt: lastAt}
 }
 
+// readProbeKill leaves out the Event that every stopping pod has.
+func readProbeKill(object *unstructured.Unstructured) (workload.ID, *podstate.Warning) {
+	about, w := readWarning(object)
+	if w == nil || !w.IsProbeKill() {
+		return workload.ID{}, nil
+	}
+	return about, w
+}
+
 func text(object map[string]any, path ...string) string {
 	value, _, _ := unstructured.NestedString(object, path...)
 	return value

@@ -108,7 +108,10 @@ func (w *writer) addPod(p Pod, version string, peers []Pod) {
 		w.add("seconds", w.Deadline.Seconds(), "pod", p.Name, "of", "deadline")
 	}
 	if last := c.crash; last != nil {
-		w.add("crashes", float64(last.count), "pod", p.Name, "reason", last.reason, "exit_code", strconv.FormatInt(last.exitCode, 10), "message", last.message)
+		labels := w.add("crashes", float64(last.count), "pod", p.Name, "reason", last.reason, "exit_code", strconv.FormatInt(last.exitCode, 10), "message", last.message)
+		if kill, isKilled := findProbeKill(w.WarningsOf(p.Name), p, c); isKilled {
+			labels["probe"], labels["probe_message"] = kill.reason, kill.message
+		}
 		addSeconds("crash", last.at, w.At)
 		addSeconds("lifetime", last.startedAt, last.at)
 	}

@@ -58,7 +58,7 @@ const (
 // Node is the state of a node.
 type Node struct{ IsReady, IsCordoned, IsUnderPressure bool }
 
-// Warning is an Event of the type Warning, or with the reason Pulling: only that shows that a failed mount is over.
+// Warning is an Event of the type Warning, or with the reason Killing or Pulling. Only the last shows that a failed mount is over.
 type Warning struct {
 	Reason, Message string
 	LastAt          time.Time
