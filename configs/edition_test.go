@@ -22,7 +22,7 @@ const edition2026, edition2027 = "edition = '2026'\n", "edition = '2027'\n"
 var formerDefaults = map[string]string{
 	"pace": `"patient"`, "merge_rules": "false", "max_decides": "false", "new_only": "false", "ask_without_old_scan": "false", "guard_ready": "false",
 	"page_on_harm": "false", "page_once": "false", "messages": `"all"`, "alert_on_rollback": "false", "name_by_severity": "false", "keep_outage_critical": "false",
-	"wait_for_instances": "false", "watch_from_start": "false", "refusals_roll_back": "false",
+	"wait_for_instances": "false", "watch_from_start": "false", "refusals_roll_back": "false", "watch_configmaps": "false", "restore_configmaps": "false",
 }
 
 // editionFiles has a place for the key of each row.
@@ -40,17 +40,21 @@ func (f editionFiles) load(t *testing.T, edition string) string {
 	writeFiles(t, folder, map[string]string{
 		"bakewatch.toml": edition + minimalDaemonTOML + "[http]\n" + f["http"] + "[channel.a]\nuse = 'chat'\n" + f["chat without threads"] +
 			"[channel.b]\nuse = 'pagerduty'\n" + f["pagerduty"] + "[channel.c]\nuse = 'alertmanager'\n" + f["alertmanager"] +
-			"[events.ci]\nsubject = 'ci.>'\n" + f["events"],
+			"[events.ci]\nsubject = 'ci.>'\n" + f["events"] + "[events.cluster]\nuse = 'kubernetes'\n[executor.cluster]\nuse = 'kubernetes'\n",
 		"plans/a.toml": planHeaderTOML + f[""] + "preset = 'prometheus-http'\n" + versionSelectSectionTOML + notifySectionTOML +
-			"[[rule]]\nkind = 'error-rate'\nmax = '2%'\n[[rule]]\nkind = 'security-scan'\n" + f["security-scan"],
+			"[[rule]]\nkind = 'error-rate'\nmax = '2%'\n[[rule]]\nkind = 'security-scan'\n" + f["security-scan"] +
+			"[[rollback]]\nuse = 'cluster'\n[rollback.with]\n" + f["kubernetes"],
 	})
 	d, problems := configs.LoadDaemonConfig(filepath.Join(folder, "bakewatch.toml"), newCatalogWithEditionChannels())
 	if d == nil {
 		t.Fatal(problems)
 	}
-	plans, problems := configs.LoadConfiguredPlans(d, newCatalogWithFakeIntegrations())
+	plans, problems := configs.LoadConfiguredPlans(d, newCatalogWithEditionChannels())
 	if len(plans) != 1 {
 		t.Fatal(problems)
+	}
+	if with := plans[0].Rollbacks[0].ExecutorOptions; with["restore_configmaps"] == false { // it is stored as it is written
+		delete(with, "restore_configmaps")
 	}
 	plans[0].File, plans[0].Hash = "", ""
 	plans[0].Pace = cmp.Or(plans[0].Pace, pace.Patient)
@@ -70,6 +74,9 @@ type (
 	fakeCommonOptions struct {
 		Messages paging.Filter `toml:"messages" doc:"what it gets"`
 	}
+	fakeClusterRollback struct {
+		RestoresConfigMaps bool `toml:"restore_configmaps" doc:"a row"`
+	}
 	fakePagerOptions struct {
 		AlertsOnRollback    bool `toml:"alert_on_rollback" doc:"a row"`
 		NamesBySeverity     bool `toml:"name_by_severity" doc:"a row"`
@@ -80,6 +87,7 @@ type (
 func (*fakeChatOptions) Check() error   { return nil }
 func (*fakeChatOptions) LacksThreads()  {}
 func (*fakeCommonOptions) Check() error { return nil }
+func (*fakeClusterRollback) Check() error { return nil }
 func (*fakePagerOptions) Check() error  { return nil }
 
 func filterOf(channel configs.ChannelOrExecutorConfig) paging.Filter {
@@ -92,6 +100,10 @@ func filterOf(channel configs.ChannelOrExecutorConfig) paging.Filter {
 func newCatalogWithEditionChannels() configs.ComponentCatalog {
 	c, newPager := newCatalogWithFakeIntegrations(), func() rules.ComponentOptions { return &fakePagerOptions{} }
 	c.NewCommonChannelOptions = func() rules.ComponentOptions { return &fakeCommonOptions{} }
+	c.ExecutorKinds = append(c.ExecutorKinds, rules.ComponentKind{
+		Name: "kubernetes", NewDefaultOptions: func() rules.ComponentOptions { return &emptyOptions{} },
+		NewRollbackOptions: func() rules.ComponentOptions { return &fakeClusterRollback{} },
+	})
 	c.ChannelKinds = append(c.ChannelKinds,
 		rules.ComponentKind{Name: "chat", NewDefaultOptions: func() rules.ComponentOptions { return &fakeChatOptions{} }},
 		rules.ComponentKind{Name: "pagerduty", NewDefaultOptions: newPager}, rules.ComponentKind{Name: "alertmanager", NewDefaultOptions: newPager})

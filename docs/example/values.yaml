@@ -9,9 +9,13 @@ networkPolicy:
 control: true
 helm:
   rollback: true   # lets Bakewatch read and write all Secrets of the namespaces
-rbac: {gitopsNamespaces: [argocd]}
+rbac:
+  podLogs: true   # lets Bakewatch read the logs of all pods of the namespaces
+  gitopsNamespaces: [argocd]
 
 configs:
+  logs: |
+    logs.pods = { use = "kubernetes", services = ["*"], channels = ["log"] }
   limits: |
     [template.default]
     bake = "15m"
