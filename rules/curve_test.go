@@ -88,3 +88,13 @@ func TestTwoMeasuresOfARuleNeverShareALine(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 }
+
+func TestCurveIsTheTargetsIfTheBadVersionNeverServed(t *testing.T) {
+	measured := measuredAt(1, 0.196, "seconds")
+	endedAt := measured.EvaluatedInstant.Add(-time.Second)
+	r := rules.NewCurveRecorderAfterRollback(nil, endedAt)
+	r.Record(measured)
+	if c := r.Curve(); !c.TargetFrom.Equal(endedAt) || c.Unit != "seconds" {
+		t.Errorf("got %+v", *c)
+	}
+}

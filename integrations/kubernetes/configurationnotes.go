@@ -62,7 +62,7 @@ func (x *executor) describeLeftovers(ctx context.Context, w workload.Workload, t
 		case release.IsRestart && isApplied:
 			notes = append(notes, x.describeEdit(applied, live.Hash()), describeTakenFields("the ConfigMap "+name, live.ManagedFields))
 		default:
-			past := history.Find(name, target.Template, bad)
+			past := x.findPast(history, name, target.Template, bad)
 			notes = append(notes, x.describeConfigMap(ctx, w, target, live, past), describeTakenFields("the ConfigMap "+name, live.ManagedFields))
 			if brought := history.Copies[past.Brought]; brought != nil && x.hasWritten(live) {
 				putBack = append(putBack, undo.ListAdded(map[string]any{name: brought.Content()}, map[string]any{name: live.Content()})...)

@@ -119,7 +119,7 @@ func (x *executor) findBadTemplate(ctx context.Context, w workload.Workload) wor
 // hasTargetData reports whether a ConfigMap has not been edited since the target was deployed, or is restored.
 func (x *executor) hasTargetData(ctx context.Context, w workload.Workload, name string) bool {
 	history, _ := x.loadHistory(ctx, w, w.Template()) // without a copy, nothing is known
-	past := history.Find(name, w.Template(), x.findBadTemplate(ctx, w))
+	past := x.findPast(history, name, w.Template(), x.findBadTemplate(ctx, w))
 	live, err := getConfigMap(ctx, x.configMaps(), name)
 	return err == nil && (x.hasWritten(live) || past.First != nil && past.First.Hash() == live.Hash())
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -62,7 +63,7 @@ func (x *executor) checkStartsAreKnown() error {
 // awaitsReloader reports whether something has restarted the pods during the rollback of a restart, and that has no name yet.
 func (x *executor) awaitsReloader(w workload.Workload) bool {
 	t := edits.Identify(w.Template())
-	return x.isUndoingRestart && x.starts().IsRestart(t) && !x.starts().Has(t)
+	return x.isUndoingRestart && x.starts().MayBeRestart(t) && !x.starts().Has(t)
 }
 
 // isRestart reports whether the workload's template is that of a release which only applies edits.
@@ -77,6 +78,15 @@ func (x *executor) listEdits(t workload.Template) []edits.Edit {
 		return start.Release.Edits
 	}
 	return slices.Concat(start.Release.Edits, start.Waiting.Edits)
+}
+
+// findPast is History.Find for a target that may be a restart. That began later than its template.
+func (x *executor) findPast(history undo.History, name string, target, bad workload.Template) undo.Past {
+	past := history.Find(name, target, bad)
+	if x.starts().ReleaseOf(edits.Identify(target)).Data != "" {
+		past.First = past.Last
+	}
+	return past
 }
 
 // planRestart returns the writes that undo the edits of a restart. Without them, a rollback would only restart the pods again.

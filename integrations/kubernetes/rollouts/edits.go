@@ -77,7 +77,7 @@ func (a *announcer) addStart(ctx context.Context, starts edits.Starts, s *snapsh
 	if s.changedAt.After(starts.Last().At) && s.changedAt.Before(at) {
 		at = s.changedAt
 	}
-	isDecisive := restartsCount && starts.IsRestart(s.template)
+	isDecisive := restartsCount && starts.MayBeRestart(s.template)
 	if !isDecisive {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, historyTimeout)

@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 func TestSkippingALongLifeNeedsAPerson(t *testing.T) {
@@ -79,6 +80,20 @@ func TestLateTroubleNeedsAPersonUnlessItWasNoWorse(t *testing.T) {
 		got := Trouble{Levels: c.then}.Compare(authority.RollbackTarget{Version: "1.1"}, "1.2", serving.Now{Version: c.now})
 		if (got.DoubtReason != "") != c.needsPerson {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestUnknownPodStateIsNoHarm(t *testing.T) {
+	at := time.Unix(1_800_000_000, 0)
+	for reason, ready := range map[string]*float64{"Pod state is unknown.": nil, "2 of 2 pods crashed.": new(0.0)} {
+		r := Record{}.WithWatch(Watch{
+			Plan: &rules.Plan{Rules: []rules.RuleSpec{{Name: "pods", Kind: rules.KindPods}}}, LiveAt: at, EndedAt: at, HasServed: true,
+			Evaluations: []rules.Evaluation{{RuleName: "pods", Verdict: rules.VerdictInconclusive, Sign: rules.SignDoubt, Reason: reason, MeasuredValue: ready, EvaluatedInstant: at}},
+			Kept:        func(rules.Evaluation) bool { return false },
+		})
+		if isDegraded := r.Describe(Version{Name: "1.0"}).Against != ""; isDegraded != (ready != nil) {
+			t.Errorf("%s: got %+v", reason, r)
 		}
 	}
 }

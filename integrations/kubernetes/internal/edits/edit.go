@@ -91,6 +91,7 @@ func (r Rollout) FindEdits() (applied Applied) {
 		e.Doubt = r.findDoubt(name, contents[read+1].Since)
 		applied.Edits = append(applied.Edits, e)
 	}
+	applied.IsRestart = r.IsRestart
 	applied.Before, applied.After = hashAll(before), hashAll(after)
 	return applied
 }

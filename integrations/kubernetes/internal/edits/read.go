@@ -58,7 +58,7 @@ func Read(ctx context.Context, client dynamic.Interface, w workload.Workload, at
 	if err != nil {
 		return Applied{}, err
 	}
-	r := Rollout{Template: w.Template(), At: at, IsRestart: starts.IsRestart(Identify(w.Template()))}
+	r := Rollout{Template: w.Template(), At: at, IsRestart: isRestart(w, starts)}
 	_ = json.Unmarshal(storedHistory, &r.History) // what can't be read is no copy
 	r.History.Observe(w, present, now)
 	r.OldStarts, err = listOldStarts(ctx, client, w, at)
@@ -76,6 +76,14 @@ func Read(ctx context.Context, client dynamic.Interface, w workload.Workload, at
 		applied.Edits[i].Obstacle = FindObstacle(ctx, client, w, e, undo.FindByName(present, e.Name), r.History)
 	}
 	return applied, ctx.Err()
+}
+
+// isRestart is false if a deployment tool has changed an annotation, such as a checksum. That tool's release goes back as a whole.
+func isRestart(w workload.Workload, starts Starts) bool {
+	t := Identify(w.Template())
+	manager, _ := w.LastTemplateChange()
+	isOnlyMarked := t.Configuration == starts.Last().Configuration
+	return starts.MayBeRestart(t) && (isOnlyMarked || !undo.IsDeployer(w.GetManagedFields(), manager))
 }
 
 // listOldStarts returns when each container last started before the rollout. A node's clock may be behind, so none is

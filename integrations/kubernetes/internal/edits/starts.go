@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
-// maxStarts are twice the revisions that a workload keeps by default.
-const maxStarts = 20
+const (
+	// maxStarts are twice the revisions that a workload keeps by default.
+	maxStarts = 20
+	// reloadDelay is how long a reloader may take to restart the pods for a ConfigMap that a rollback has restored.
+	reloadDelay = 2 * time.Minute
+)
 
 // Starts are the last pod templates of a workload, oldest first. They are stored.
 type Starts []Start
@@ -20,6 +24,8 @@ type Start struct {
 	// Contents stands for the ConfigMaps that its pods began with. It is empty until an edit makes that matter.
 	Contents string  `json:"contents,omitempty"`
 	Release  Release `json:"release"`
+	// UndoesEdit means that it has come back in place of a release with edits.
+	UndoesEdit bool `json:"undoes_edit,omitempty"`
 	// Waiting is what a restart during a watch becomes once that watch has ended.
 	Waiting *Release `json:"waiting,omitempty"`
 }
@@ -37,6 +43,8 @@ type Release struct {
 // Applied is what new pods read, and the old ones didn't.
 type Applied struct {
 	Edits []Edit
+	// IsRestart means that the template only replaces the pods, and that no deployment tool has written it.
+	IsRestart bool
 	// Before and After stand for all the template's ConfigMaps.
 	Before, After string
 }
@@ -82,8 +90,8 @@ func (all Starts) Has(t Template) bool {
 	return slices.ContainsFunc(all, func(s Start) bool { return s.isOf(t) })
 }
 
-// IsRestart reports whether the template would only replace the pods of the last one.
-func (all Starts) IsRestart(t Template) bool { return len(all) > 0 && all.Last().Pods == t.Pods }
+// MayBeRestart reports whether the template would only replace the pods of the last one.
+func (all Starts) MayBeRestart(t Template) bool { return len(all) > 0 && all.Last().Pods == t.Pods }
 
 // HasEdits is false if each template is simply a release of its own.
 func (all Starts) HasEdits() bool {
@@ -92,21 +100,26 @@ func (all Starts) HasEdits() bool {
 
 // With adds a template. If restartsCount, a restart that applies an edit is a release. That waits until EndWait.
 func (all Starts) With(t Template, at time.Time, applied Applied, restartsCount bool) Starts {
-	isRestart := all.IsRestart(t)
 	isEdited := len(applied.Edits) > 0
 	all = slices.Clone(all)
 	if isEdited && len(all) > 0 && all.Last().Contents == "" {
 		all[len(all)-1].Contents = applied.Before
 	}
 	last := all.Last()
-	next := Start{Template: t, At: at, Release: Release{Configuration: t.Configuration, Edits: applied.Edits}}
 	known, isKnown := all.findLast(func(s Start) bool { return s.isOf(t) })
 	alike, hasAlike := all.findLast(func(s Start) bool { return s.Pods == t.Pods && s.Contents == applied.After })
-	switch appliesEdit := isRestart && isEdited && restartsCount; {
+	// In a rollout that is stuck, the oldest pods have the content of an earlier start. A revert is no edit for them.
+	differsFromLast := last.Contents != "" && last.Contents != applied.After
+	followsRestore := last.UndoesEdit && at.Sub(last.At) < reloadDelay
+	counts := applied.IsRestart && restartsCount
+
+	next := Start{Template: t, At: at, Release: Release{Configuration: t.Configuration, Edits: applied.Edits}}
+	switch {
 	case isKnown: // a rollback
 		next.Contents = known.Contents
 		next.Release = Release{Configuration: known.Release.Configuration, Data: known.Release.Data, Edits: applied.Edits}
-	case appliesEdit && hasAlike: // the edit was reverted
+		next.UndoesEdit = len(last.Release.Edits) > 0
+	case counts && hasAlike && (isEdited || differsFromLast || followsRestore): // a revert
 		next.Contents = alike.Contents
 		next.Release = alike.Release
 		next.Waiting = alike.Waiting
@@ -114,7 +127,7 @@ func (all Starts) With(t Template, at time.Time, applied Applied, restartsCount 
 			next.Release.IsRestart = true
 			next.Release.Edits = applied.Edits
 		}
-	case appliesEdit:
+	case counts && isEdited:
 		next.Contents = applied.After
 		next.Release = last.Release
 		next.Waiting = &Release{Configuration: t.Configuration, IsRestart: true, Edits: applied.Edits}

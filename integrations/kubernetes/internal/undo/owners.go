@@ -111,6 +111,11 @@ func ListTaken(entries Owners) (names []string) {
 	return names
 }
 
+// IsDeployer reports whether a field manager has written a workload's whole manifest.
+func IsDeployer(entries Owners, manager string) bool {
+	return slices.ContainsFunc(parseOwners(entries), func(o owner) bool { return o.Manager == manager && o.ownsPartOf("spec", "selector") })
+}
+
 // IsAppliedOnServer reports whether the object's deployer uses server-side apply.
 func IsAppliedOnServer(entries Owners) bool {
 	heirs := listHeirs(entries)

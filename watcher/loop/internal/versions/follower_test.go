@@ -2,10 +2,12 @@ package versions
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/jobtest"
 )
@@ -43,5 +45,12 @@ func TestVersionThatComesBackAfterAGapIsNotNew(t *testing.T) {
 	}
 	if len(h.versions) != 2 || h.versions[0].IsNew || !h.versions[1].IsNew || h.versions[1].Instances != 0 {
 		t.Errorf("got %+v", h.versions)
+	}
+}
+
+func TestRolloutIsNoFailureOfTheExecutor(t *testing.T) {
+	rollingOut := fmt.Errorf("%w: %w", actions.ErrLiveVersionUnknowable, release.ProgressError{Text: "1 of 2 pods updated"})
+	if isFailure(rollingOut) || !isFailure(actions.ErrLiveVersionUnknowable) {
+		t.Error("a rollout would be logged as a warning, or a failure wouldn't")
 	}
 }

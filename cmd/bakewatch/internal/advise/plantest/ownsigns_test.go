@@ -97,6 +97,7 @@ func TestOwnSignsOnlyTellChat(t *testing.T) {
 		"values are odd":                 {series: sinceTenMinutes(`a_errors_total{} NaN NaN 0x20 Inf Inf NaN`, `b_errors_total{} 0-5x60`), steps: namesNoSign},
 		"a burst is ordinary":            {series: hourlyBursts(25), steps: namesNoSign},
 		"a burst is far larger":          {series: hourlyBursts(2000), steps: namesSign("In the last 7h, nothing rose further than from 0 to 20 a minute.")},
+		"they are the kubelet's":         {series: sinceTenMinutes(`container_memory_failures_total{} 0x20 60+60x39`, `prober_probe_total{result="failed"} 0x20 60+60x39`), steps: namesNoSign},
 		"they are switched off":          {plan: "own_signs = false", series: failingWrites, steps: namesNoSign},
 		"new rules are silent":           {daemon: "new_rules = 'shadow'", series: failingWrites, steps: namesNoSign},
 		"new rules may notify":           {daemon: "new_rules = 'notify'", series: failingWrites, steps: namesSign("writes_total")},

@@ -1,0 +1,116 @@
+package edits
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+// cluster is a workload with one ConfigMap, whose pods are all replaced at each start.
+type cluster struct {
+	starts        Starts
+	template      Template
+	content, read string
+	restarts      int
+	restartsCount bool
+}
+
+func newCluster() *cluster {
+	c := &cluster{content: "a", read: "a", restartsCount: true}
+	c.start(Template{Configuration: "1", Pods: "1"})
+	return c
+}
+
+func (c *cluster) start(t Template) {
+	applied := Applied{Before: c.read, After: c.content, IsRestart: c.starts.MayBeRestart(t)}
+	if c.read != c.content {
+		applied.Edits = []Edit{{Name: "settings", From: c.read, To: c.content}}
+	}
+	c.starts = c.starts.With(t, time.Time{}, applied, c.restartsCount)
+	c.template, c.read = t, c.content
+}
+
+func (c *cluster) restart() {
+	c.restarts++
+	t := c.template
+	t.RestartedAt = fmt.Sprint(c.restarts)
+	c.start(t)
+}
+
+// reload restarts the pods by a change of the template that counts.
+func (c *cluster) reload() {
+	c.start(Template{Configuration: c.template.Pods + " with " + c.content, Pods: c.template.Pods})
+}
+
+func (c *cluster) name() string { return c.nameOf(c.template) }
+
+func (c *cluster) nameOf(t Template) string {
+	r := c.starts.ReleaseOf(t)
+	return r.Configuration + "/" + r.Data
+}
+
+func (c *cluster) endWait() { c.starts = c.starts.EndWait() }
+
+func TestOnlyARestartThatAppliesAnEditIsARelease(t *testing.T) {
+	c := newCluster()
+	first := c.template
+	for _, step := range []struct {
+		what string
+		do   func()
+		want string
+	}{
+		{"a plain restart", c.restart, "1/"},
+		{"a restart during a watch", func() { c.content = "b"; c.restart() }, "1/"},
+		{"a plain one after it", c.restart, "1/"},
+		{"the end of that watch", c.endWait, "1/b"},
+		{"a plain restart of the new release", func() { c.restart(); c.endWait() }, "1/b"},
+		{"a revert, which never waits", func() { c.content = "a"; c.restart() }, "1/"},
+		{"a rollout that gets stuck", func() { c.content = "b"; c.restart(); c.endWait(); c.read = "a" }, "1/b"},
+		{"its revert", func() { c.content = "a"; c.restart() }, "1/"},
+		{"a reloader", func() { c.content = "c"; c.reload(); c.endWait() }, "1 with c/"},
+		{"the reloader's answer to a restore", func() { c.content = "a"; c.start(first); c.reload() }, "1/"},
+		{"without the key", func() { c.restartsCount, c.content = false, "d"; c.restart(); c.endWait() }, "1/"},
+	} {
+		step.do()
+		if c.name() != step.want || c.nameOf(first) != "1/" {
+			t.Fatalf("%s: got %s, want %s; the first pods are %s", step.what, c.name(), step.want, c.nameOf(first))
+		}
+	}
+}
+
+func TestRestartsNeverRenameOtherPodsOrInterruptAWatch(t *testing.T) {
+	for seed := range uint64(300) {
+		random, c := rand.New(rand.NewPCG(seed, 0)), newCluster()
+		announced := map[string]bool{c.name(): true}
+		for range maxStarts - 1 {
+			before, name, was := c.template, c.name(), c.read
+			c.content = string(rune('a' + random.IntN(3)))
+			if random.IntN(4) == 0 {
+				image := fmt.Sprint(2 + c.restarts)
+				c.restarts++
+				c.start(Template{Configuration: image, Pods: image, RestartedAt: before.RestartedAt})
+				announced[c.name()] = true
+				continue
+			}
+			c.restart()
+			if !announced[c.name()] || was == c.content && c.name() != name {
+				t.Fatalf("seed %d: a restart has begun the release %s after %s", seed, c.name(), name)
+			}
+			if c.nameOf(before) != name {
+				t.Fatalf("seed %d: the old pods of %s are now called %s", seed, name, c.nameOf(before))
+			}
+			if random.IntN(2) == 0 {
+				c.endWait()
+				announced[c.name()] = true
+			}
+		}
+		stored, _ := json.Marshal(c.starts)
+		name := c.name()
+		c.starts = nil
+		if err := json.Unmarshal(stored, &c.starts); err != nil || c.name() != name {
+			t.Fatalf("seed %d: %s is %s after storing: %v", seed, name, c.name(), err)
+		}
+	}
+}

@@ -1,0 +1,202 @@
+//go:build long
+
+package kubernetes
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
+)
+
+// restartedWorkload has a follower of rollouts, as in the daemon.
+type restartedWorkload struct {
+	*testWorkload
+	*memoryStore
+	isWatched atomic.Bool
+	started   chan rules.Deployment
+	restarts  int
+}
+
+func (*restartedWorkload) ReadPlan(rules.LaneID) (bool, bool) { return true, true }
+
+func (w *restartedWorkload) IsWatched(context.Context, rules.LaneID) (bool, error) {
+	return w.isWatched.Load(), nil
+}
+
+type forgetfulStore struct{}
+
+func (forgetfulStore) LoadAll(context.Context) (map[string][]byte, error) { return nil, nil }
+func (forgetfulStore) Put(context.Context, string, []byte) error          { return nil }
+
+// newRestartedWorkload runs 1.0 with pool: large. The fields are added to that ConfigMap.
+func newRestartedWorkload(t *testing.T, fields string) *restartedWorkload {
+	w := &restartedWorkload{testWorkload: newTestWorkload(t, workload.Deployment), started: make(chan rules.Deployment, 10)}
+	w.keepConfigMaps()
+	w.memoryStore = w.copies.(*memoryStore)
+	w.apply(configMapResource, "ConfigMap", "settings", "data: {pool: large}\n"+fields)
+	w.deploy("1.0", usesSettings)
+	w.waitForCopies()
+	isListed := make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		rollouts.Follow(w.Context(), rollouts.Config{
+			Source: &eventsource.Source{Namespaces: []string{w.admin.namespace}}, Client: w.admin.Client, Store: forgetfulStore{}, Edits: w,
+			Plans: []rollouts.Plan{{Plan: &rules.Plan{Service: "checkout"}}}, ResolveAliases: func(d rules.Deployment) rules.Deployment { return d },
+			SetProblemCount: func(int) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler), OnListed: func() { close(isListed) },
+			Announce: func(_ context.Context, d rules.Deployment) error {
+				if d.Step == rules.DeploymentStarted {
+					w.started <- d
+				}
+				return nil
+			},
+		})
+	})
+	w.Cleanup(running.Wait)
+	<-isListed
+	return w
+}
+
+// edit waits for the next second, because Kubernetes dates pods and edits in whole ones.
+func (w *restartedWorkload) edit(fields string) {
+	next := time.Now().Truncate(time.Second).Add(time.Second)
+	w.waitUntil(func() bool { return time.Now().After(next) })
+	w.apply(configMapResource, "ConfigMap", "settings", fields)
+}
+
+func (w *restartedWorkload) restart() {
+	w.restarts++
+	w.patch(fmt.Sprintf(`{"spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": "%d"}}}}}`, w.restarts))
+	w.waitUntil(func() bool { state, _ := w.get().Rollout(); return state == workload.RolloutComplete })
+}
+
+// expectRelease makes it the version to roll back.
+func (w *restartedWorkload) expectRelease(prefix string) (d rules.Deployment) {
+	w.Helper()
+	w.waitUntil(func() bool { return len(w.started) > 0 })
+	d = <-w.started
+	if !strings.HasPrefix(d.Version, prefix) {
+		w.Fatalf("got %s, want %s", d.Version, prefix)
+	}
+	w.subject.FromVersion, w.subject.TargetVersion = d.Version, d.PreviousVersion
+	return d
+}
+
+const restartPrefix = "1.0+config.data-"
+
+func TestRestartAfterAnEditGoesBackWithItsConfigMap(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.restart() // no release
+	w.edit("data: {pool: medium}")
+	w.edit("data: {pool: small}")
+	w.restart()
+	d := w.expectRelease(restartPrefix)
+	if fmt.Sprint(d.Differences) != "[the key pool of the ConfigMap settings]" || d.RollbackDoubt != "" || d.IsAdjustment {
+		t.Errorf("got %+v", d)
+	}
+	if live, err := w.newExecutor().LiveVersion(t.Context()); live != d.Version {
+		t.Errorf("%s is live: %v", live, err)
+	}
+	if result := w.expectRollback(actions.ResultDone, "is restored", "1.0"); result.Leftovers.HasEdit {
+		t.Error(result.Leftovers)
+	}
+	w.expectSettings("map[pool:large]")
+	if got := w.expectRelease("1.0").Version; got != "1.0" {
+		t.Errorf("the way back is called %s", got)
+	}
+}
+
+func TestImageGoesBackToARestartAndKeepsItsEdit(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.edit("data: {pool: small}")
+	w.restart()
+	restart := w.expectRelease(restartPrefix)
+	w.waitForCopies()
+	w.cluster.Kubectl(t, "set", "image", "deployment/checkout", "app=checkout:2.0", "--namespace", w.admin.namespace)
+	w.expectRelease("2.0")
+	if result := w.expectRollback(actions.ResultDone, "", "1.0"); result.LiveVersion != restart.Version || result.Notes != "" {
+		t.Errorf("got %+v", result)
+	}
+	w.expectSettings("map[pool:small]")
+}
+
+func TestEditOfARestartStaysUnlessItIsSafeToUndo(t *testing.T) {
+	t.Parallel()
+	const flux = "metadata: {labels: {kustomize.toolkit.fluxcd.io/name: apps}}"
+	for why, fields := range map[string][2]string{"Flux owns it": {flux, flux}, "it is immutable": {"", "immutable: true"}, "job uses it too": {}} {
+		t.Run(why, func(t *testing.T) {
+			w := newRestartedWorkload(t, fields[0])
+			if fields == [2]string{} {
+				w.apply(podResource, "Pod", "job", "spec: {containers: [{name: job, image: job, "+usesSettings+"}]}")
+			}
+			w.edit("data: {pool: small}\n" + fields[1])
+			w.restart()
+			if doubt := w.expectRelease(restartPrefix).RollbackDoubt; !strings.Contains(doubt, why) {
+				t.Errorf("the doubt is %q", doubt)
+			}
+			w.expectRollback(actions.ResultFailed, why, "1.0")
+			w.expectSettings("map[pool:small]")
+		})
+	}
+}
+
+func TestRollbackOfARestartOverwritesNoNewerEdit(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.edit("data: {pool: small}")
+	w.restart()
+	w.expectRelease(restartPrefix)
+	w.edit("data: {pool: newer}")
+	if result := w.expectRollback(actions.ResultDone, "edited again", "1.0"); !result.Leftovers.HasEdit {
+		t.Error(result.Leftovers)
+	}
+	w.expectSettings("map[pool:newer]")
+}
+
+func TestRestartAfterADeletionBringsTheConfigMapBack(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.edit("data: {pool: large}")
+	w.must(w.admin.configMaps().Delete(t.Context(), "settings", metav1.DeleteOptions{}))
+	w.restart()
+	w.expectRelease(restartPrefix)
+	w.expectRollback(actions.ResultDone, "is restored", "1.0")
+	w.expectSettings("map[pool:large]")
+}
+
+func TestRestartDuringAWatchWaitsForItsEnd(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.isWatched.Store(true)
+	w.edit("data: {pool: small}")
+	w.restart()
+	w.waitUntil(func() bool {
+		x := w.newExecutor()
+		x.loadStarts(t.Context(), w.get())
+		return x.starts().Last().Waiting != nil
+	})
+	if live, err := w.newExecutor().LiveVersion(t.Context()); len(w.started) > 0 || live != "1.0" {
+		t.Errorf("%d releases, and %s is live: %v", len(w.started), live, err)
+	}
+	w.isWatched.Store(false)
+	w.expectRelease(restartPrefix)
+}
+
+func TestDeployersChecksumIsNoRestart(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.isWatched.Store(true) // a restart would wait
+	w.edit("data: {pool: small}")
+	w.applySpec(strings.Replace(checkoutSpec("1.0", "", usesSettings), "metadata: {", "metadata: {annotations: {checksum: small}, ", 1))
+	if d := w.expectRelease("1.0+config."); len(d.Differences) != 1 || strings.HasPrefix(d.Version, restartPrefix) {
+		t.Errorf("got %+v", d)
+	}
+}
