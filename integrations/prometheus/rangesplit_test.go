@@ -61,7 +61,7 @@ func TestInvalidQueryIsNotSplit(t *testing.T) {
 	if failed := findFailedTimestampIndexes(t, server, 500, rules.QueryInvalid); len(failed) != 500 {
 		t.Fatalf("got %d errors, want 500", len(failed))
 	}
-	if !slices.Equal(server.requestPointCounts, []int{500, 1, 1, 1}) {
+	if !slices.Equal(server.requestPointCounts, []int{500, 1, 1, 1, 1}) { // one tests the age of the server
 		t.Fatalf("got requests with %v points", server.requestPointCounts)
 	}
 }

@@ -71,7 +71,7 @@ func (q boundQuery) send(ctx context.Context, promQL string, response *queryResp
 	failed := s.queryWithinLimits(ctx, q.priority, s.withPatience(giveUp, s.newQueryCall(promQL, response)))
 	switch {
 	case failed != nil:
-		return response, failed
+		return response, s.explainIfTooOld(ctx, promQL, failed)
 	case response.problem != nil:
 		return response, s.redactAndClassifyError(response.problem)
 	case len(response.series) > s.cfg.MaxSeriesPerResponse:

@@ -46,6 +46,7 @@ type Source struct {
 	resultSizes                    *resultSizes
 	recentLongestResponse          atomic.Int64 // a time.Duration
 	native                         nativeMetrics
+	age                            serverAge
 }
 
 // NewSource returns a source with the name in [prometheus.NAME]. It checks the configuration, but

@@ -99,6 +99,8 @@ func errorFromResponse(response *http.Response) *rules.QueryError {
 		cause = overloadError{cause, readRetryAfter(response.Header)}
 	case reason == rules.QueryInvalid && tooMuchDataPattern.MatchString(text):
 		reason = rules.QueryResultTooLarge
+	case reply.Type == "bad_data":
+		cause = badDataError{cause}
 	}
 	return &rules.QueryError{Reason: reason, Err: cause}
 }
