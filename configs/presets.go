@@ -118,9 +118,16 @@ func parseBuiltinPresets(c ComponentCatalog) (map[string]instrumentationPreset, 
 		return nil, file.Problems
 	}
 	presets := loadPresetSections(file.RootTable(), ComponentCatalog{RuleKinds: c.RuleKinds})
+	var top struct {
+		OnlyForOwnPlans []string `toml:"only_for_own_plans"`
+	}
+	file.RootTable().WithoutKeys("select", "preset").Decode(&top)
 	for name, p := range presets {
 		p.isBuiltin = true
-		presets[name] = p.withProxyCounters()
+		if !slices.Contains(top.OnlyForOwnPlans, name) {
+			p = p.withProxyCounters()
+		}
+		presets[name] = p
 	}
 	return presets, file.Problems
 }

@@ -47,7 +47,8 @@ func TestDefaultRulesOfEachPresetAskFewShortQueries(t *testing.T) {
 					t.Errorf("%s: %d bytes, %v: %s", preset, len(text), err, text)
 				}
 				isShared := !strings.Contains(q.PromQLTemplate, "$") && preset == "blackbox"
-				if shape, _ := shapes.AppendValues(nil, q.PromQLTemplate, q.PlaceholderValues); shape == nil && !isShared {
+				hasPattern := preset == "envoy-gateway" // only a pattern selects all clusters of a route
+				if shape, _ := shapes.AppendValues(nil, q.PromQLTemplate, q.PlaceholderValues); shape == nil && !isShared && !hasPattern {
 					t.Errorf("%s: it can't be merged: %s", preset, text)
 				}
 			}

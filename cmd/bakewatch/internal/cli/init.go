@@ -96,6 +96,9 @@ func (o *initOptions) requireService(services []survey.Service) error {
 	if slices.ContainsFunc(services, func(s survey.Service) bool { return s.NoPlanReason == "" }) {
 		return nil
 	}
+	if slices.ContainsFunc(services, func(s survey.Service) bool { return s.IsSeenByProxy }) {
+		return withErrorHint(errors.New("a proxy knows services, but its metrics allow no plan for them"), "the list says what to do for each")
+	}
 	return withErrorHint(errors.New("this Prometheus has no running service now"), "let it scrape one, or add a [preset.NAME] for pushed metrics to %s, and run this command again", o.daemonConfigFile)
 }
 

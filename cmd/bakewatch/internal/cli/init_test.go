@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 )
 
@@ -66,4 +67,11 @@ func TestInitFromAnAddressToCheckedPlans(t *testing.T) {
 	expect(1, "Plans: 1 up to date, 1 skipped.", "init", "shop", "blog")
 	server.Close()
 	expect(1, "nothing was written", "init")
+}
+
+func TestTrafficWithoutAPlanIsNotCalledNoService(t *testing.T) {
+	err := new(initOptions).requireService([]survey.Service{{Name: "db", NoPlanReason: "only TCP", IsSeenByProxy: true}})
+	if err == nil || !strings.Contains(err.Error(), "a proxy knows services") {
+		t.Error(err)
+	}
 }

@@ -54,7 +54,7 @@ func formatInitCounts(counts map[scaffold.Status]int) string {
 	}
 	text := "Plans: " + cmp.Or(strings.Join(parts, ", "), "none")
 	if jobs := counts[scaffold.StatusNoPlan]; jobs > 0 {
-		text += fmt.Sprintf(". Jobs without a plan: %d", jobs)
+		text += fmt.Sprintf(". Without a plan: %d", jobs)
 	}
 	return text
 }

@@ -16,6 +16,8 @@ func TestPlanDecidesWhatSignsOfLifeMayDo(t *testing.T) {
 
 func TestLostHostsAreToldFromDeadProcesses(t *testing.T) { runLifeScripts(t, "hosts") }
 
+func TestAWaypointsErrorsCountOnce(t *testing.T) { runLifeScripts(t, "waypoint") }
+
 func TestPassesAndLaterLooksSayWhatChanged(t *testing.T) { runLifeScripts(t, "later-looks") }
 
 func TestChangeOfSettingsIsADeployment(t *testing.T) { runLifeScripts(t, "settings") }

@@ -73,7 +73,7 @@ func (f *initFixture) addServices(count, pods, paths, scrapes int) {
 func TestManyServicesNeedFewQueries(t *testing.T) {
 	f := newInitFixture(t)
 	f.addServices(200, 1, 1, 2)
-	if created := strings.Count(formatResults(f.runInit()), "_build_info"); created != 200 || f.sentQueryCount > 130 {
+	if created := strings.Count(formatResults(f.runInit()), "_build_info"); created != 200 || f.sentQueryCount > 140 {
 		t.Errorf("%d plans with versions by %d queries", created, f.sentQueryCount)
 	}
 }

@@ -86,6 +86,9 @@ func (e existingPlans) findPlansOf(service survey.Service) (found []existingPlan
 			if c.IsOnlyProbed() {
 				return slices.ContainsFunc(service.Blackbox.Own, p.readsProbe)
 			}
+			if c.IsRoute() {
+				return p.errorRate.RequestsSelector == c.Route.Narrow(c.Preset.RequestsSelector)
+			}
 			value, isSelected := p.SeriesSelection.LabelMatchers[c.ServiceLabel]
 			return isSelected && bindService(value, p.Service) == c.Labels[c.ServiceLabel] && (p.measuresRequestsOf(c) || !c.HasPreset()) && p.selects(c)
 		}) {
@@ -132,7 +135,7 @@ func (p existingPlan) selects(c *survey.Candidate) bool {
 			return false
 		}
 	}
-	return true
+	return !c.IsRoute() || p.selectsRoute(c.Route)
 }
 
 // canSelect is true unless a matcher of [select] surely excludes the candidate. Labels such as a path have more values

@@ -30,15 +30,13 @@ func (f Folder) renderFrontRules(service survey.Service) (text string, _ error) 
 	}
 	text += "\n# The proxy's rules count all versions together.\n"
 	match := mergeMatch(c.Front, service.Name, f.Daemon.PlanDefaults.SeriesSelection.LabelMatchers)
+	narrow := func(selector string) string { return survey.AddMatchers(c.Front.Route.Narrow(selector), match) }
 	for _, spec := range specs {
 		if spec.Kind == latencyKind && !c.Front.HasHistogram { // a listed rule without data keeps a version from passing
 			continue
 		}
-		rule, err := renderFrontRule(spec, match)
-		if err != nil {
-			return "", err
-		}
-		text += rule
+		settings := []setting{{key: "name", value: quoteTOML("proxy-" + spec.Name)}, {key: "select", value: quoteTOML(string(rules.IgnorePlanSeriesSelection))}}
+		text += renderRule(spec.Kind, append(settings, listSelectorSettings(spec, narrow)...)...)
 	}
 	return text, nil
 }
@@ -66,35 +64,32 @@ func (f Folder) loadRulesOf(front *survey.Candidate) ([]rules.RuleSpec, error) {
 	return plans[0].Rules, nil
 }
 
-func renderFrontRule(spec rules.RuleSpec, match map[string]string) (string, error) {
+// listSelectorSettings returns the rule's narrowed selectors, and their unit.
+func listSelectorSettings(spec rules.RuleSpec, narrow func(string) string) (settings []setting) {
 	var o struct {
 		Requests, Errors, Histogram, Healthy, Unavailable, Unit string
 
-		GRPCErrors string `json:"grpc_errors"`
+		GRPCErrors   string `json:"grpc_errors"`
+		CallerErrors string `json:"caller_errors"`
 	}
 	_ = json.Unmarshal(spec.Options, &o) // the loader has encoded them
-	settings := []setting{{key: "name", value: quoteTOML("proxy-" + spec.Name)}, {key: "select", value: quoteTOML(string(rules.IgnorePlanSeriesSelection))}}
 	for _, s := range []struct{ key, selector string }{
 		{"requests", o.Requests},
 		{"errors", o.Errors},
 		{"grpc_errors", o.GRPCErrors},
+		{"caller_errors", o.CallerErrors},
 		{"histogram", o.Histogram},
 		{"healthy", o.Healthy},
 		{"unavailable", o.Unavailable},
 	} {
-		if s.selector == "" {
-			continue
+		if s.selector != "" {
+			settings = append(settings, setting{key: s.key, value: quoteTOML(narrow(s.selector))})
 		}
-		selector, err := survey.AddMatchers(s.selector, match)
-		if err != nil {
-			return "", err
-		}
-		settings = append(settings, setting{key: s.key, value: quoteTOML(selector)})
 	}
 	if o.Unit != "" {
 		settings = append(settings, setting{key: "unit", value: quoteTOML(o.Unit)})
 	}
-	return renderRule(spec.Kind, settings...), nil
+	return settings
 }
 
 // selectOwnTargets names the job beside a proxy. Otherwise the service's own counters of failures would be looked for among the proxy's.
@@ -102,8 +97,7 @@ func selectOwnTargets(c *survey.Candidate) string {
 	if c.Front == nil {
 		return "up"
 	}
-	targets, _ := survey.AddMatchers("up", c.Match) // up is a valid selector
-	return targets
+	return survey.AddMatchers("up", c.Match)
 }
 
 func summarizeFront(front *survey.Candidate) string {

@@ -41,6 +41,9 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 	}
 	const limits = "[[rule]]\nkind = %[1]q\nname = 'kept %[1]s'\njudge = 'threshold'\nmax = %[2]q\n[[rule]]\nkind = %[1]q\nname = 'broken %[1]s'\njudge = 'threshold'\nmin_requests = 20\nmax = %[3]q\n"
 	for _, preset := range f.loadDaemonFile().PresetsWithErrorRate(testCatalog) {
+		if preset.Name == "envoy-gateway" { // its plans list their rules, so it has a test of its own
+			continue
+		}
 		i := slices.IndexFunc(results, func(r scaffold.Result) bool {
 			return strings.HasPrefix(r.Details[0], preset.Name+",") && !strings.Contains(r.Details[0], " 0.") && !strings.Contains(f.readFile("plans/"+r.Service+".toml"), "\n[[rule]]")
 		})
@@ -48,7 +51,7 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 			t.Errorf("no busy service of fleet.toml fits the preset %s as it is", preset.Name)
 			continue
 		}
-		if strings.Contains(results[i].Details[0], "no versions") != preset.IsShared {
+		if strings.Contains(results[i].Details[0], "no versions") != (preset.IsShared && preset.SeriesSelection.VersionLabel == "") {
 			t.Errorf("%+v", results[i])
 		}
 		file := "plans/" + results[i].Service + ".toml"

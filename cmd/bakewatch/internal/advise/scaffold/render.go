@@ -22,7 +22,7 @@ const (
 )
 
 // renderPlan leaves out what the preset and the daemon's defaults already say.
-func (f Folder) renderPlan(service survey.Service, frontRules string) string {
+func (f Folder) renderPlan(service survey.Service, ownRules, frontRules string) string {
 	c, defaults := service.Candidates[0], f.Daemon.PlanDefaults
 	settings := []setting{{key: "service", value: quoteTOML(service.Name), comment: "as in your deployment events"}, {key: "owner", value: quoteTOML(cmp.Or(c.Owner, "unassigned"))}}
 	if c.Owner == "" {
@@ -63,7 +63,7 @@ func (f Folder) renderPlan(service survey.Service, frontRules string) string {
 		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
 	}
 	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) +
-		offerProbes(service.Blackbox) + f.renderRollback() + renderRules(c) + renderProbeRule(service) + frontRules + offerRefusals(c) + offerScan(service.Scans)
+		offerProbes(service.Blackbox) + f.renderRollback() + ownRules + renderProbeRule(service) + frontRules + offerRefusals(c) + offerScan(service.Scans)
 }
 
 // numberedName is that of a thread or a shard, such as orders-0. After a release, it may stand for other work.

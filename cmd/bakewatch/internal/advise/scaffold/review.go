@@ -16,7 +16,9 @@ import (
 // cause no proposal.
 func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	result := Result{Service: p.Service, Status: StatusUpToDate, File: filepath.Join(filepath.Dir(f.Daemon.FilePath), filepath.FromSlash(p.File))}
-	measured := slices.DeleteFunc(slices.Clone(service.Candidates), func(c *survey.Candidate) bool { return !p.measuresRequestsOf(c) })
+	measured := slices.DeleteFunc(slices.Clone(service.Candidates), func(c *survey.Candidate) bool {
+		return !p.measuresRequestsOf(c) || f.describeOtherReporter(p, c) != ""
+	})
 	switch best := service.Candidates[0]; {
 	case p.PrometheusName != f.PrometheusName:
 		result.Status, result.Details = StatusNotCompared, []string{"it uses [prometheus." + p.PrometheusName + "]"}
@@ -29,10 +31,14 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 		result.Details = []string{"move the plan away and run init again: it sees only instances, but the service has " + metricNameOf(best.Preset.RequestsSelector)}
 	case len(measured) == 0 && !best.HasPreset():
 		result.Status, result.Details = StatusNotCompared, []string{"no preset fits the service now, and the plan has its own choice of metrics"}
+	case len(measured) == 0 && p.measuresRequestsOf(best):
+		result.Details = []string{"move the plan away and run init again: " + f.describeOtherReporter(p, best)}
 	case len(measured) == 0 && f.isMetricOfAnyPreset(p.requestsMetric):
 		result.Details = []string{fmt.Sprintf("set preset = %s: the service has %s, but no %s", quoteTOML(best.Preset.Name), metricNameOf(best.Preset.RequestsSelector), p.requestsMetric)}
 	case len(measured) == 0:
 		result.Status, result.Details = StatusNotCompared, []string{"it measures no preset's requests"}
+	case p.describeWrongRoutes(measured) != "":
+		result.Details = []string{"move the plan away and run init again: " + p.describeWrongRoutes(measured)}
 	default:
 		result.Details = proposeChanges(p, measured)
 	}
@@ -100,6 +106,9 @@ func proposeChanges(p existingPlan, candidates []*survey.Candidate) (changes []s
 
 // addsUp reports whether the candidates differ only in labels that the plan doesn't select by.
 func (p existingPlan) addsUp(c, other *survey.Candidate) bool {
+	if c.Preset.Name != other.Preset.Name { // such as a sidecar and a waypoint
+		return false
+	}
 	differs := false
 	for name, value := range c.Labels {
 		if _, isSelected := p.SeriesSelection.LabelMatchers[name]; other.Labels[name] != value {

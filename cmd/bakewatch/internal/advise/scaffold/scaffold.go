@@ -107,7 +107,11 @@ func (f Folder) createPlan(service survey.Service) Result {
 	if err != nil {
 		return newSkippedResult(service.Name, err)
 	}
-	if err := CreateFile(path, f.renderSchemaLine(path)+f.renderPlan(service, frontRules)); err != nil {
+	ownRules, err := f.renderOwnRules(best)
+	if err != nil {
+		return newSkippedResult(service.Name, err)
+	}
+	if err := CreateFile(path, f.renderSchemaLine(path)+f.renderPlan(service, ownRules, frontRules)); err != nil {
 		return newSkippedResult(service.Name, err)
 	}
 	summary := summarize(best)

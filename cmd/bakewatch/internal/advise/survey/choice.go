@@ -41,6 +41,7 @@ func sortByMerits(all []*Candidate) {
 func (c *Candidate) merits() []float64 {
 	merits := toMerits(
 		!slices.ContainsFunc(conventions.ScopeLabels, func(name string) bool { return conventions.NonProduction.MatchString(c.Labels[name]) }),
+		!conventions.NonProduction.MatchString(c.Route.Namespace),
 		c.Preset.IsUserDefined,
 		c.Preset.RequestsSelector != "",
 		!c.HasOnlyProbes,

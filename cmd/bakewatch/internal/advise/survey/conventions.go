@@ -67,10 +67,17 @@ type proxyConventions struct {
 	Labels, Presets   []string
 	Names, Forwarding anchoredPattern
 	Unavailable       string
+	Ignored           map[string]string
+	Unplanned         []unplannedTraffic
 
 	OtherNames     anchoredPattern `toml:"other_names"`
 	ProcessMetrics anchoredPattern `toml:"process_metrics"`
 	NoApplication  anchoredPattern `toml:"no_application"`
+}
+
+type unplannedTraffic struct {
+	Series, Label, Suffix, Reason string
+	Name                          anchoredPattern
 }
 
 type blackboxConventions struct {

@@ -3,6 +3,7 @@ package survey
 import (
 	"errors"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -31,6 +32,8 @@ type instrumentation struct {
 	isServiceInSelector bool
 	// versionLabel is that of [select], or the one for which the selectors have $version.
 	versionLabel string
+	// routePattern is nil unless the values of serviceLabel name a gateway's routes.
+	routePattern *regexp.Regexp
 }
 
 func parseInstrumentation(preset configs.Preset) (instrumentation, error) {
@@ -49,6 +52,12 @@ func parseInstrumentation(preset configs.Preset) (instrumentation, error) {
 	}
 	for n, m := range slices.Concat(match, requests.Matchers) {
 		switch hasService := strings.Contains(m.Value, servicePlaceholder); {
+		case isRouteMatcher(m) && !preset.IsUserDefined: // a plan repeats only the keys that shipped presets have
+			pattern, err := compileRoutePattern(m)
+			if err != nil {
+				return i, err
+			}
+			i.serviceLabel, i.routePattern, i.isServiceInSelector = m.Name, pattern, true
 		case hasService && m.Type != labels.MatchEqual:
 			return i, errors.New(`a name can't be read from a regular expression; select the service like job = "$service"`)
 		case hasService:
@@ -57,12 +66,22 @@ func parseInstrumentation(preset configs.Preset) (instrumentation, error) {
 			i.versionLabel = m.Name
 		}
 	}
+	requests = replaceAnyRoute(requests, "[^/]+/[^/]+")
 	i.requests, i.errors, i.histogram = requests.With(match...).Keep(hasNoPlaceholder), failed.Keep(hasNoPlaceholder), histogram.With(match...).Keep(hasNoPlaceholder)
 	i.usersRequests = i.requests
 	for _, m := range scope.ProbeMatchers(own) {
 		i.usersRequests = i.usersRequests.With(probe.Matcher{Matcher: m})
 	}
 	return i, nil
+}
+
+// requestsOfServices returns PromQL for the requests without a proxy's own.
+func (i instrumentation) requestsOfServices() string {
+	ignored := shapes.Proxies.Ignored[i.preset.Name]
+	if ignored == "" || i.preset.IsUserDefined {
+		return i.requests.String()
+	}
+	return i.requests.String() + " unless (" + ignored + ")"
 }
 
 func hasNoPlaceholder(m probe.Matcher) bool {

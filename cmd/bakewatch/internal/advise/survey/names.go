@@ -19,7 +19,7 @@ const exportedPrefix = "exported_"
 // listCandidates lists the values of the preset's service label, and then the services and scopes within each. With
 // two steps, a label with too many values only hides its own service.
 func (p presetSurvey) listCandidates(ctx context.Context) ([]*Candidate, error) {
-	expr := fmt.Sprintf("count by (%s) (%s)", probe.LabelList(p.serviceLabel, exportedPrefix+p.serviceLabel), p.requests)
+	expr := fmt.Sprintf("count by (%s) (%s)", probe.LabelList(p.serviceLabel, exportedPrefix+p.serviceLabel), p.requestsOfServices())
 	listed := p.QueryInstant(ctx, p.Now, []rules.Query{{PrometheusName: p.PrometheusName, PromQLTemplate: expr}})[0]
 	if listed.Err != nil {
 		return nil, listed.Err
@@ -115,12 +115,13 @@ func (p presetSurvey) newCandidate(count rules.Sample, serviceLabel string, labe
 		c.Labels[name] = count.Labels[name]
 	}
 	value := c.Labels[serviceLabel]
-	c.serviceName = deriveServiceName(value, p.servicePattern)
+	c.Route = p.parseRoute(serviceLabel, value)
+	c.serviceName = deriveServiceName(cmp.Or(c.Route.Name, value), p.servicePattern)
 	c.Match = p.buildMatch(c)
 	switch {
 	case c.serviceName == "":
 		c.serviceName, c.err = quoteShortened(value), fmt.Errorf("the label %s has no ASCII letter or digit for a name; write its plan by hand", serviceLabel)
-	case p.isServiceInSelector && !p.selectsByName(c):
+	case p.isServiceInSelector && !c.IsRoute() && !p.selectsByName(c):
 		c.err = fmt.Errorf("preset %s can't select %s; move $service from its selectors to select.match", p.preset.Name, quoteShortened(value))
 	}
 	return c

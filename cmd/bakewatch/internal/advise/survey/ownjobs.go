@@ -88,8 +88,12 @@ func (s Service) withOwnJob(scopes []*Candidate) Service {
 	return s
 }
 
-// mayBeInFrontOf ignores namespaces, unless they name an environment, because a proxy often has its own.
+// mayBeInFrontOf ignores namespaces, unless they name an environment, because a proxy often has its own. A route has that of its pods.
 func (c *Candidate) mayBeInFrontOf(own *Candidate) bool {
+	namespace := own.Labels[firstLabel(own.Labels, conventions.NamespaceLabels)]
+	if c.IsRoute() && namespace != "" && namespace != c.Route.Namespace {
+		return false
+	}
 	scope := maps.Clone(own.Labels)
 	maps.DeleteFunc(scope, func(name, _ string) bool { return slices.Contains(conventions.NamespaceLabels, name) })
 	return c.FindTestWord() == own.FindTestWord() && !differInScope(c.Labels, scope)
@@ -114,12 +118,12 @@ func explainUnreadJob(front *Candidate, fitting []*Candidate) string {
 }
 
 // AddMatchers returns the selector with the values of a plan's select.match, for a rule that ignores [select].
-func AddMatchers(selector string, match map[string]string) (string, error) {
-	parsed, err := probe.ParseSelector(selector)
+func AddMatchers(selector string, match map[string]string) string {
+	parsed, _ := probe.ParseSelector(selector) // the loader has checked it
 	for _, name := range slices.Sorted(maps.Keys(match)) {
 		if !parsed.HasMatcherFor(name) {
 			parsed = parsed.With(probe.Equals(name, match[name]))
 		}
 	}
-	return formatForPlan(parsed), err
+	return formatForPlan(parsed)
 }

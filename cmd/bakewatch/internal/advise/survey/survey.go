@@ -41,12 +41,14 @@ type Service struct {
 	Candidates []*Candidate
 	// Err says why it can have no plan.
 	Err error
-	// NoPlanReason is set for a scraped job that is only listed, such as one of the monitoring. That is no error.
+	// NoPlanReason is set for a service that is only listed, such as a job of the monitoring. That is no error.
 	NoPlanReason string
 	Scans        Scans
 	Blackbox     Blackbox
 	// UnreadJob is the service's own job, if another process counts for the service and that job adds nothing.
 	UnreadJob UnreadJob
+	// IsSeenByProxy means that NoPlanReason is about what a proxy counts for it.
+	IsSeenByProxy bool
 
 	hasNoStatus bool
 }
@@ -84,6 +86,7 @@ type Candidate struct {
 	Applications Applications
 	// Front is what a proxy counts for the service, if a plan reads that beside these series of the service's own job.
 	Front *Candidate
+	Route GatewayRoute
 
 	serviceName string
 	seriesCount float64
@@ -116,6 +119,9 @@ func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
 	}
 	if len(s.probes) > 0 && len(unreadable) == 0 { // or a probe would stand in for a preset that fits
 		s.addProbes(ctx, byName, all)
+	}
+	if len(unreadable) == 0 { // or it would list services that a preset fits
+		s.addUnplannedTraffic(ctx, byName)
 	}
 	if errProbes != nil {
 		byName["all probes"] = Service{Name: "all probes", NoPlanReason: "they couldn't be listed: " + errProbes.Error()}
@@ -214,7 +220,7 @@ func (s Survey) findCandidates(ctx context.Context, preset configs.Preset) ([]*C
 			c.err = fmt.Errorf("%s: %w", i.requests.Metric, c.err)
 		}
 	}
-	return candidates, nil
+	return joinRoutes(candidates), nil
 }
 
 // presetSurvey is the part of a survey about one instrumentation.
