@@ -14,6 +14,9 @@ import (
 // MaxLabelDelay is how long before or after its rollout a label may appear, and still count as the deployment's.
 const MaxLabelDelay = 10 * time.Minute
 
+// labelWithoutVersion is what Istio writes for requests that reach no pod. Such a series can begin with any rollout.
+const labelWithoutVersion = "unknown"
+
 // maxScrapeDelay is how far an event's time and the first scrape of its version may be out of order.
 const maxScrapeDelay = time.Minute
 
@@ -119,7 +122,7 @@ func (l Lane) mayBeLabelOf(label, version string, seen []rules.SeenVersion) bool
 	previous := l.OpenWatch.Deployment.PreviousVersion
 	// A previous version that followed a healthy one may only have failed to start.
 	wasNeverLabel := previous != "" && len(l.Ledger.History().List(history.Healthy)) == 0 && !slices.ContainsFunc(l.knownVersions(), func(known string) bool { return l.isVersionSeen(seen, known) })
-	return rules.IsValidName(label) && len(l.versionsCalled(label)) == 0 &&
+	return rules.IsValidName(label) && label != labelWithoutVersion && len(l.versionsCalled(label)) == 0 &&
 		(!rules.LookLikeDifferentReleases(label, version) || wasNeverLabel || l.Ledger.VersionLabels.isUnlikeLabel(l.Ledger.predecessor()))
 }
 

@@ -141,7 +141,8 @@ func (x *executor) listEditsLeft(ctx context.Context, w workload.Workload, bad w
 		isBrought := hash != "" && hash == past.Brought
 		isLeft := isEditedSince || isBrought
 		if e, isApplied := edits.FindEdit(x.listEdits(bad), name); isApplied {
-			isLeft = !e.IsUndoneIn(hash)
+			isOlderTargets := hash != e.To && past.First != nil && hash == past.First.Hash() // a tool has gone back further
+			isLeft = !e.IsUndoneIn(hash) && !isOlderTargets
 		}
 		if isLeft {
 			names = append(names, "ConfigMap "+name)

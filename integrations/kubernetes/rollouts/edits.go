@@ -87,8 +87,10 @@ func (a *announcer) addStart(ctx context.Context, starts edits.Starts, s *snapsh
 	if err != nil && isDecisive && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errOutdated) {
 		a.Log.Warn("can't look for edited ConfigMaps", "workload", s.id().String(), "err", err)
+	}
+	if err != nil {
 		applied = edits.Applied{}
 	}
 	if !mayRestore {

@@ -138,6 +138,8 @@ func (all Starts) With(t Template, at time.Time, applied Applied, restartsCount 
 		next.Contents = last.Contents
 		next.Release = last.Release
 		next.Waiting = last.Waiting
+	case isEdited:
+		next.Contents = applied.After
 	}
 	all = slices.DeleteFunc(all, func(s Start) bool { return s.isOf(t) })
 	return append(all[max(0, len(all)+1-maxStarts):], next)

@@ -71,7 +71,9 @@ func TestOnlyARestartThatAppliesAnEditIsARelease(t *testing.T) {
 		{"its revert", func() { c.content = "a"; c.restart() }, "1/"},
 		{"a reloader", func() { c.content = "c"; c.reload(); c.endWait() }, "1 with c/"},
 		{"the reloader's answer to a restore", func() { c.content = "a"; c.start(first); c.reload() }, "1/"},
-		{"without the key", func() { c.restartsCount, c.content = false, "d"; c.restart(); c.endWait() }, "1/"},
+		{"an image with an edit", func() { c.content = "e"; c.start(Template{Configuration: "2", Pods: "2"}) }, "2/"},
+		{"a plain restart beside its old pods", func() { c.read = "a"; c.restart(); c.endWait() }, "2/"},
+		{"without the key", func() { c.restartsCount, c.content = false, "d"; c.restart(); c.endWait() }, "2/"},
 	} {
 		step.do()
 		if c.name() != step.want || c.nameOf(first) != "1/" {
