@@ -63,7 +63,7 @@ type configMapWrite struct {
 
 // planConfigMaps refuses a revision whose pods can't start. A ConfigMap that Bakewatch may not read doesn't stop a rollback.
 func (x *executor) planConfigMaps(ctx context.Context, w workload.Workload, target workload.Revision) (writes []configMapWrite, _ error) {
-	if x.isRestart(w) && x.hasVersion(w, w.Template(), x.subject.FromVersion) && !x.hasVersion(w, w.Template(), x.subject.TargetVersion) {
+	if x.undoesRestart(w, target) {
 		return x.planRestart(ctx, w)
 	}
 	history, storeErr := x.loadHistory(ctx, w, target.Template)
@@ -72,8 +72,10 @@ func (x *executor) planConfigMaps(ctx context.Context, w workload.Workload, targ
 		live, err := getConfigMap(ctx, x.configMaps(), name)
 		past, isGone := history.Find(name, target.Template, w.Template()), apierrors.IsNotFound(err)
 		_, isStillUsed := w.Template().ConfigMaps()[name]
+		mayBeEdited := x.with.RestoreConfigMaps && err == nil && wasEditedAfter(live, target.GetCreationTimestamp().Time)
+		needsCopy := isGone && isRequired[name]
 		switch {
-		case storeErr != nil && (isGone && isRequired[name] || x.with.RestoreConfigMaps):
+		case storeErr != nil && (needsCopy || mayBeEdited):
 			return nil, storeErr
 		case isGone && isRequired[name] && past.Last == nil:
 			return nil, actions.MarkErrorPermanent(fmt.Errorf("%s needs the ConfigMap %s/%s, which was deleted, and Bakewatch has no copy: deploy both again", x.subject.TargetVersion, x.namespace, name))

@@ -59,7 +59,7 @@ func (x *executor) describeLeftovers(ctx context.Context, w workload.Workload, t
 		case apierrors.IsNotFound(err):
 		case err != nil:
 			notes = append(notes, fmt.Sprintf("Check whether the ConfigMap %s was edited. Bakewatch can't read it: %v.", name, err))
-		case release.IsRestart && isApplied:
+		case release.IsRestart && isApplied && edits.Identify(bad).Pods == edits.Identify(target.Template).Pods:
 			notes = append(notes, x.describeEdit(applied, live.Hash()), describeTakenFields("the ConfigMap "+name, live.ManagedFields))
 		default:
 			past := x.findPast(history, name, target.Template, bad)

@@ -35,14 +35,14 @@ type executor struct {
 	loadedStarts    atomic.Pointer[edits.Starts]
 
 	// What Rollback remembers between its calls.
-	firstSeenConfiguration          string
+	firstSeen                       edits.Template
 	hasRestoredTemplate, hasAborted bool
 	heldOwner                       gitops.Ref
 	pollsForAbort                   int
 	deletedPods                     []string
 	ownersBefore                    undo.Owners
 	restoredRevision                string
-	isUndoingRestart                bool
+	hasPlannedWrites                bool
 	hasTriedConfigMaps              bool
 	isWriteComplete                 bool
 	stepOutcome                     stepOutcome

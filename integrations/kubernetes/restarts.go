@@ -60,15 +60,32 @@ func (x *executor) checkStartsAreKnown() error {
 	return nil
 }
 
-// awaitsReloader reports whether something has restarted the pods during the rollback of a restart, and that has no name yet.
+// awaitsReloader reports whether something has restarted the pods since the rollback restored a ConfigMap, and that has no name yet.
 func (x *executor) awaitsReloader(w workload.Workload) bool {
 	t := edits.Identify(w.Template())
-	return x.isUndoingRestart && x.starts().MayBeRestart(t) && !x.starts().Has(t)
+	return x.hasPlannedWrites && x.starts().MayBeRestart(t) && !x.starts().Has(t)
 }
 
 // isRestart reports whether the workload's template is that of a release which only applies edits.
 func (x *executor) isRestart(w workload.Workload) bool {
 	return x.starts().ReleaseOf(edits.Identify(w.Template())).IsRestart
+}
+
+// undoesRestart is false if the workload is back already, or goes back to other pods: it is then an ordinary rollback.
+func (x *executor) undoesRestart(w workload.Workload, target workload.Revision) bool {
+	isBad := x.hasVersion(w, w.Template(), x.subject.FromVersion) && !x.hasVersion(w, w.Template(), x.subject.TargetVersion)
+	return isBad && x.isRestart(w) && edits.Identify(target.Template).Pods == edits.Identify(w.Template()).Pods
+}
+
+// restartAnew returns a target for a restart whose own is gone: a tool has taken the mark away, so both have one revision.
+func (x *executor) restartAnew(ctx context.Context, w workload.Workload) ([]workload.Revision, error) {
+	revisions, err := x.listRevisionsOfVersion(ctx, w, x.subject.FromVersion)
+	if err != nil || len(revisions) == 0 {
+		return nil, err
+	}
+	target := revisions[0]
+	target.Template = edits.MarkRestarted(w.Template(), x.createdAt)
+	return []workload.Revision{target}, nil
 }
 
 // listEdits returns those that the pods of a template read, and the pods of the release before didn't. The template may be nil.
@@ -139,7 +156,8 @@ func (x *executor) listEditsLeft(ctx context.Context, w workload.Workload, bad w
 		past := history.Find(name, w.Template(), bad)
 		isEditedSince := past.Last != nil && hash != past.Last.Hash()
 		isBrought := hash != "" && hash == past.Brought
-		isLeft := isEditedSince || isBrought
+		isSkipped := x.starts().HasLaterEdit(edits.Identify(w.Template()), name, hash) // the target is older than the last release
+		isLeft := isEditedSince || isBrought || isSkipped
 		if e, isApplied := edits.FindEdit(x.listEdits(bad), name); isApplied {
 			isOlderTargets := hash != e.To && past.First != nil && hash == past.First.Hash() // a tool has gone back further
 			isLeft = !e.IsUndoneIn(hash) && !isOlderTargets

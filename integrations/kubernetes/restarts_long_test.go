@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
@@ -199,4 +200,23 @@ func TestDeployersChecksumIsNoRestart(t *testing.T) {
 	if d := w.expectRelease("1.0+config."); len(d.Differences) != 1 || strings.HasPrefix(d.Version, restartPrefix) {
 		t.Errorf("got %+v", d)
 	}
+}
+
+func TestRestartStaysAReleaseIfAToolTakesItsMarkAway(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.edit("data: {pool: small}")
+	w.restart()
+	w.expectRelease(restartPrefix)
+	w.edit("data: {pool: small}") // so that the next template is dated after these pods
+	w.patch(`{"spec": {"template": {"metadata": {"annotations": null}}}}`)
+	w.waitUntil(func() bool {
+		x, current := w.newExecutor(), w.get()
+		x.loadStarts(t.Context(), current)
+		return x.starts().EndsWith(edits.Identify(current.Template()))
+	})
+	if len(w.started) > 0 {
+		t.Fatalf("%s has ended its watch", (<-w.started).Version)
+	}
+	w.expectRollback(actions.ResultDone, "is restored", "1.0")
+	w.expectSettings("map[pool:large]")
 }

@@ -81,6 +81,9 @@ func (x *executor) listRevisionsOfVersion(ctx context.Context, w workload.Worklo
 // a newer one has then never replaced it.
 func (x *executor) findTargetRevision(ctx context.Context, w workload.Workload) (workload.Revision, error) {
 	revisions, err := x.listRevisionsOfVersion(ctx, w, x.subject.TargetVersion)
+	if err == nil && len(revisions) == 0 && x.isOnlyData() && x.isRestart(w) {
+		revisions, err = x.restartAnew(ctx, w)
+	}
 	if err != nil {
 		return workload.Revision{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -82,7 +83,9 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 	}
 	x.completeWrite(ctx, holder, key)
 	version, err := x.versionOf(w, w.Template())
-	x.firstSeenConfiguration = cmp.Or(x.firstSeenConfiguration, version.Configuration)
+	template := edits.Identify(w.Template())
+	x.firstSeen = cmp.Or(x.firstSeen, template)
+	isReloaded := x.hasPlannedWrites && template.Pods == x.firstSeen.Pods
 	switch {
 	case err != nil:
 		return err
@@ -94,7 +97,7 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 		return actions.MarkErrorPermanent(fmt.Errorf("%s has %s now, not %s", w, version.Name, x.subject.FromVersion))
 	case x.hasRestoredTemplate || x.isAnnotated(holder, key) || x.hasAborted && !w.IsAborted():
 		return actions.ErrRollbackUndone
-	case version.Configuration != x.firstSeenConfiguration:
+	case template.Configuration != x.firstSeen.Configuration && !isReloaded:
 		return actions.MarkErrorPermanent(fmt.Errorf("%s got another configuration in the meantime", w))
 	}
 	return x.leaveBadVersion(ctx, w, holder, key)
@@ -131,8 +134,8 @@ func (x *executor) restoreRevision(ctx context.Context, w, holder workload.Workl
 	if err := cmp.Or(checkHoldsTemplate(holder), x.checkImageIsPinned(w, target.Template), err); err != nil {
 		return err
 	}
-	x.isUndoingRestart = x.isRestart(w)
-	if !x.isUndoingRestart || !x.isOnlyData() { // Git knows nothing of a plain restart's mark
+	x.hasPlannedWrites = len(writes) > 0 || x.undoesRestart(w, target)
+	if !x.isRestart(w) || !x.isOnlyData() { // Git knows nothing of a plain restart's mark
 		if err := x.holdGitOps(ctx, holder, target, writes, key); err != nil {
 			return err
 		}

@@ -62,7 +62,9 @@ type Rollout struct {
 	IsRestart bool
 	// OldStarts are the times at which the containers of the old pods started. There is at least one.
 	OldStarts []time.Time
-	History   undo.History // up to now
+	// AreStartsUnknown means that the old pods were replaced while no one looked, so that is only the earliest time.
+	AreStartsUnknown bool
+	History          undo.History // up to now
 }
 
 // FindEdits compares each ConfigMap with what the oldest container read. Only a restart counts an edit from before the history,
@@ -108,6 +110,8 @@ func (r Rollout) findDoubt(name string, editedAt time.Time) string {
 		return fmt.Sprintf("it was made %s before the restart", rules.Duration(age.Truncate(time.Minute)))
 	case !slices.MaxFunc(r.OldStarts, time.Time.Compare).Before(editedAt):
 		return "an old pod has already read it"
+	case r.AreStartsUnknown:
+		return "the old pods are gone, and may have read it"
 	case age > fileDelay && updatesFiles(r.Template, name):
 		return "the old pods may have read it from their volume"
 	}

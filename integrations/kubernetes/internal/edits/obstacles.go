@@ -36,6 +36,8 @@ func FindObstacle(ctx context.Context, client dynamic.Interface, w workload.Work
 		return owner + " owns it"
 	case e.From == "":
 		return "it didn't exist before"
+	case e.From == unknownHash:
+		return "it hasn't seen that write, which may only have changed labels"
 	case old == nil:
 		return "it has no copy of the old content"
 	case live == nil:

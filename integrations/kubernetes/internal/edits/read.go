@@ -17,12 +17,16 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/controlmark"
 )
 
 // ConfigMaps is their resource.
 var ConfigMaps = schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}
 
 var podKind = workload.Kind{Name: "Pod", Resource: schema.GroupVersionResource{Version: "v1", Resource: "pods"}}
+
+// maxDelay is how late a running daemon may see a rollout. In that time, old pods are gone only if they stop at once.
+const maxDelay = time.Minute
 
 // StartsKey is where a workload's starts are stored for its executor. Its history is under the bare UID.
 func StartsKey(uid types.UID) string { return string(uid) + " starts" }
@@ -58,17 +62,22 @@ func Read(ctx context.Context, client dynamic.Interface, w workload.Workload, at
 	if err != nil {
 		return Applied{}, err
 	}
-	r := Rollout{Template: w.Template(), At: at, IsRestart: isRestart(w, starts)}
+	r := Rollout{Template: w.Template(), At: at}
 	_ = json.Unmarshal(storedHistory, &r.History) // what can't be read is no copy
 	r.History.Observe(w, present, now)
+	manager, _ := w.LastTemplateChange()
+	isOnlyMarked := w.Template().Hash() == starts.Last().Configuration
+	r.IsRestart = starts.MayBeRestart(Identify(w.Template())) && (isOnlyMarked || r.isByReloader(w, manager, present))
 	r.OldStarts, err = listOldStarts(ctx, client, w, at)
 	if err != nil && !apierrors.IsForbidden(err) {
 		return Applied{}, err
 	}
 	if len(r.OldStarts) == 0 { // they are gone already
 		r.OldStarts = []time.Time{starts.Last().At}
+		r.AreStartsUnknown = now.Sub(at) > maxDelay
 	}
 	applied := r.FindEdits()
+	applied.IsByRollback = manager == workload.FieldManager
 	if !r.IsRestart {
 		return applied, nil
 	}
@@ -78,12 +87,26 @@ func Read(ctx context.Context, client dynamic.Interface, w workload.Workload, at
 	return applied, ctx.Err()
 }
 
-// isRestart is false if a deployment tool has changed an annotation, such as a checksum. That tool's release goes back as a whole.
-func isRestart(w workload.Workload, starts Starts) bool {
-	t := Identify(w.Template())
-	manager, _ := w.LastTemplateChange()
-	isOnlyMarked := t.Configuration == starts.Last().Configuration
-	return starts.MayBeRestart(t) && (isOnlyMarked || !undo.IsDeployer(w.GetManagedFields(), manager))
+// isByReloader is for a template whose annotations have changed. A reloader reacts to another's edit at once. A deployment tool's
+// checksum is no restart, because that tool's release goes back as a whole.
+func (r Rollout) isByReloader(w workload.Workload, manager string, present []*undo.ConfigMap) bool {
+	isEditor := slices.ContainsFunc(present, func(c *undo.ConfigMap) bool { return c.IsWrittenBy(manager) })
+	if isEditor || undo.IsDeployer(w.GetManagedFields(), manager) {
+		return false
+	}
+	for _, contents := range r.History.Contents {
+		if len(contents) > 1 && r.At.Sub(contents[len(contents)-1].Since) < reloadDelay {
+			return true
+		}
+	}
+	return false
+}
+
+// isPodOf leaves out a control, and the pods of other workloads that have the same labels.
+func isPodOf(pod *unstructured.Unstructured, w workload.Workload) bool {
+	labels := pod.GetLabels()
+	isOfReplicaSet := workload.ControllerOf(pod).Name == w.GetName()+"-"+labels["pod-template-hash"]
+	return labels[controlmark.Label] == "" && (isOfReplicaSet || metav1.IsControlledBy(pod, w))
 }
 
 // listOldStarts returns when each container last started before the rollout. A node's clock may be behind, so none is
@@ -96,10 +119,14 @@ func listOldStarts(ctx context.Context, client dynamic.Interface, w workload.Wor
 	for _, pod := range pods.Items {
 		createdAt := pod.GetCreationTimestamp().UTC()
 		phase, _, _ := unstructured.NestedString(pod.Object, "status", "phase")
-		if phase != "Running" || !createdAt.Before(rolledOutAt) {
+		if phase != "Running" || !createdAt.Before(rolledOutAt) || !isPodOf(&pod, w) {
 			continue
 		}
-		for _, status := range listObjects(pod.Object, "status", "containerStatuses") {
+		statuses := listObjects(pod.Object, "status", "containerStatuses")
+		if len(statuses) == 0 {
+			starts = append(starts, createdAt)
+		}
+		for _, status := range statuses {
 			text, _, _ := unstructured.NestedString(status, "state", "running", "startedAt")
 			if text == "" {
 				text, _, _ = unstructured.NestedString(status, "lastState", "terminated", "startedAt")

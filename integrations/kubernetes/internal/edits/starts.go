@@ -10,8 +10,10 @@ import (
 const (
 	// maxStarts are twice the revisions that a workload keeps by default.
 	maxStarts = 20
-	// reloadDelay is how long a reloader may take to restart the pods for a ConfigMap that a rollback has restored.
+	// reloadDelay is how long a reloader may take to restart the pods after an edit.
 	reloadDelay = 2 * time.Minute
+	// lostMark is that of a start whose template another release has now.
+	lostMark = "(lost)"
 )
 
 // Starts are the last pod templates of a workload, oldest first. They are stored.
@@ -34,7 +36,8 @@ type Start struct {
 type Release struct {
 	Configuration string `json:"configuration"`
 	// Data tells it from the release that first had this template.
-	Data string `json:"data,omitempty"`
+	Data  string    `json:"data,omitempty"`
+	Since time.Time `json:"since,omitzero"` // its first start
 	// IsRestart means that only the edits are new.
 	IsRestart bool   `json:"restart,omitempty"`
 	Edits     []Edit `json:"edits,omitempty"`
@@ -45,6 +48,8 @@ type Applied struct {
 	Edits []Edit
 	// IsRestart means that the template only replaces the pods, and that no deployment tool has written it.
 	IsRestart bool
+	// IsByRollback means that Bakewatch has written it.
+	IsByRollback bool
 	// Before and After stand for all the template's ConfigMaps.
 	Before, After string
 }
@@ -100,49 +105,100 @@ func (all Starts) HasEdits() bool {
 
 // With adds a template. If restartsCount, a restart that applies an edit is a release. That waits until EndWait.
 func (all Starts) With(t Template, at time.Time, applied Applied, restartsCount bool) Starts {
-	isEdited := len(applied.Edits) > 0
 	all = slices.Clone(all)
-	if isEdited && len(all) > 0 && all.Last().Contents == "" {
+	if len(applied.Edits) > 0 && len(all) > 0 && all.Last().Contents == "" {
 		all[len(all)-1].Contents = applied.Before
 	}
-	last := all.Last()
-	known, isKnown := all.findLast(func(s Start) bool { return s.isOf(t) })
-	alike, hasAlike := all.findLast(func(s Start) bool { return s.Pods == t.Pods && s.Contents == applied.After })
-	// In a rollout that is stuck, the oldest pods have the content of an earlier start. A revert is no edit for them.
-	differsFromLast := last.Contents != "" && last.Contents != applied.After
-	followsRestore := last.UndoesEdit && at.Sub(last.At) < reloadDelay
-	counts := applied.IsRestart && restartsCount
-
-	next := Start{Template: t, At: at, Release: Release{Configuration: t.Configuration, Edits: applied.Edits}}
-	switch {
-	case isKnown: // a rollback
-		next.Contents = known.Contents
-		next.Release = Release{Configuration: known.Release.Configuration, Data: known.Release.Data, Edits: applied.Edits}
-		next.UndoesEdit = len(last.Release.Edits) > 0
-	case counts && hasAlike && (isEdited || differsFromLast || followsRestore): // a revert
-		next.Contents = alike.Contents
-		next.Release = alike.Release
-		next.Waiting = alike.Waiting
-		if !alike.Release.isSame(last.Release) {
-			next.Release.IsRestart = true
-			next.Release.Edits = applied.Edits
+	applied.IsRestart = applied.IsRestart && restartsCount
+	next := all.follow(Start{Template: t, At: at}, applied)
+	if i := slices.IndexFunc(all, func(s Start) bool { return s.isOf(t) }); i >= 0 {
+		all[i].RestartedAt = lostMark
+		if all[i].Release.isSame(next.Release) {
+			all = slices.Delete(all, i, i+1)
 		}
-	case counts && isEdited:
-		next.Contents = applied.After
-		next.Release = last.Release
-		next.Waiting = &Release{Configuration: t.Configuration, IsRestart: true, Edits: applied.Edits}
-		if t.Configuration == last.Configuration { // a reloader's template has a name of its own
-			next.Waiting.Data = applied.After
-		}
-	case t.Configuration == last.Configuration: // a plain restart
-		next.Contents = last.Contents
-		next.Release = last.Release
-		next.Waiting = last.Waiting
-	case isEdited:
-		next.Contents = applied.After
 	}
-	all = slices.DeleteFunc(all, func(s Start) bool { return s.isOf(t) })
 	return append(all[max(0, len(all)+1-maxStarts):], next)
+}
+
+// follow says which release the next start belongs to.
+func (all Starts) follow(next Start, applied Applied) Start {
+	last := all.Last()
+	known, isKnown := all.findLast(func(s Start) bool { return s.isOf(next.Template) })
+	isEdited := len(applied.Edits) > 0
+	hasLastContents := last.Contents != "" && last.Contents == applied.After
+	// In a rollout that is stuck, the oldest pods have the contents of an earlier start. A revert is no edit for them.
+	hasOtherContents := last.Contents != "" && !hasLastContents
+	followsRestore := last.UndoesEdit && next.At.Sub(last.At) < reloadDelay
+	// A tool has only taken the mark of a restart away, and no pod is left that hasn't read the edit.
+	hasLostMark := applied.IsRestart && !applied.IsByRollback && hasLastContents && !isEdited
+	switch {
+	case isKnown && !hasLostMark: // a rollback
+		next.Contents = known.Contents
+		if !applied.IsByRollback && isEdited {
+			next.Contents = applied.After
+		}
+		next.Release = known.Release.with(applied)
+		next.UndoesEdit = len(last.Release.Edits) > 0
+	case applied.IsRestart && hasLastContents && (isKnown || isEdited || followsRestore):
+		return next.continuing(last)
+	case applied.IsRestart && (isEdited || hasOtherContents):
+		return all.followEdit(next, applied)
+	case next.Configuration == last.Configuration: // a plain restart
+		return next.continuing(last)
+	default:
+		next.Release = Release{Configuration: next.Configuration, Since: next.At, Edits: applied.Edits}
+		if isEdited {
+			next.Contents = applied.After
+		}
+	}
+	return next
+}
+
+// followEdit is for a restart with other contents. Only one that reverts them doesn't wait for the open watch.
+func (all Starts) followEdit(next Start, applied Applied) Start {
+	last := all.Last()
+	next.Contents = applied.After
+	release := Release{Configuration: next.Configuration, Since: next.At}
+	if next.Configuration == last.Configuration { // a reloader's template has a name of its own
+		release.Data = applied.After
+	}
+	alike, hasAlike := all.findLast(func(s Start) bool { return s.Pods == next.Pods && s.Contents == applied.After && s.Waiting == nil })
+	replaced, _ := all.findLast(func(s Start) bool { return !s.Release.isSame(last.Release) })
+	switch {
+	case hasAlike && alike.Release.isSame(last.Release): // it reverts an edit that waits
+		next.Release = last.Release
+		return next
+	case hasAlike && alike.Release.isSame(replaced.Release):
+		next.Release = alike.Release.with(applied)
+		return next
+	case hasAlike:
+		release = alike.Release
+	}
+	next.Release = last.Release
+	next.Waiting = new(release.with(applied))
+	return next
+}
+
+func (s Start) continuing(last Start) Start {
+	s.Contents = last.Contents
+	s.Release = last.Release
+	s.Waiting = last.Waiting
+	return s
+}
+
+func (r Release) with(applied Applied) Release {
+	r.Edits = applied.Edits
+	r.IsRestart = applied.IsRestart
+	return r
+}
+
+// HasLaterEdit reports whether a release after the template's has given a ConfigMap this content.
+func (all Starts) HasLaterEdit(t Template, configMap, hash string) bool {
+	since := all.ReleaseOf(t).Since
+	return slices.ContainsFunc(all, func(s Start) bool {
+		e, isApplied := FindEdit(s.Release.Edits, configMap)
+		return isApplied && e.To == hash && !since.IsZero() && s.Release.Since.After(since)
+	})
 }
 
 // EndWait makes the last restart a release, with the plain restarts that have followed it.

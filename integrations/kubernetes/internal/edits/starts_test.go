@@ -56,6 +56,11 @@ func (c *cluster) endWait() { c.starts = c.starts.EndWait() }
 func TestOnlyARestartThatAppliesAnEditIsARelease(t *testing.T) {
 	c := newCluster()
 	first := c.template
+	expectEdit := func(from string) {
+		if edits := c.starts.Last().Release.Edits; len(edits) != 1 || edits[0].From != from {
+			t.Errorf("it would undo %v, and not go back to %s", edits, from)
+		}
+	}
 	for _, step := range []struct {
 		what string
 		do   func()
@@ -71,6 +76,11 @@ func TestOnlyARestartThatAppliesAnEditIsARelease(t *testing.T) {
 		{"its revert", func() { c.content = "a"; c.restart() }, "1/"},
 		{"a reloader", func() { c.content = "c"; c.reload(); c.endWait() }, "1 with c/"},
 		{"the reloader's answer to a restore", func() { c.content = "a"; c.start(first); c.reload() }, "1/"},
+		{"an edit that waits, and its revert", func() { c.start(first); c.content = "f"; c.restart(); c.content = "a"; c.restart(); c.endWait() }, "1/"},
+		{"another edit", func() { c.content = "g"; c.restart(); c.endWait() }, "1/g"},
+		{"the one that has waited before", func() { c.content = "f"; c.restart(); c.endWait(); expectEdit("g") }, "1/f"},
+		{"older contents wait for the watch", func() { c.content = "a"; c.restart() }, "1/f"},
+		{"and then have their old name", c.endWait, "1/"},
 		{"an image with an edit", func() { c.content = "e"; c.start(Template{Configuration: "2", Pods: "2"}) }, "2/"},
 		{"a plain restart beside its old pods", func() { c.read = "a"; c.restart(); c.endWait() }, "2/"},
 		{"without the key", func() { c.restartsCount, c.content = false, "d"; c.restart(); c.endWait() }, "2/"},

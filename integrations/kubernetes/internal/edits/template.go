@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
+
+const restartAnnotation = "kubectl.kubernetes.io/restartedAt"
 
 // reloaderPrefix begins the variables by which Stakater's Reloader restarts pods. Other reloaders set an annotation.
 const reloaderPrefix = "STAKATER_"
@@ -24,7 +27,7 @@ type Template struct {
 
 // Identify reads a pod template.
 func Identify(t workload.Template) Template {
-	restartedAt, _, _ := unstructured.NestedString(t, "metadata", "annotations", "kubectl.kubernetes.io/restartedAt")
+	restartedAt, _, _ := unstructured.NestedString(t, "metadata", "annotations", restartAnnotation)
 	bare := workload.Template(runtime.DeepCopyJSON(t))
 	unstructured.RemoveNestedField(bare, "metadata", "annotations")
 	for _, container := range listContainers(bare) {
@@ -37,6 +40,13 @@ func Identify(t workload.Template) Template {
 // IdentifyRevision returns enough to look a revision up.
 func IdentifyRevision(r workload.RevisionID) Template {
 	return Template{Configuration: r.Configuration, RestartedAt: cutMark(r.RestartedAt)}
+}
+
+// MarkRestarted returns the template as `kubectl rollout restart` would leave it.
+func MarkRestarted(t workload.Template, at time.Time) workload.Template {
+	marked := runtime.DeepCopyJSON(t)
+	_ = unstructured.SetNestedField(marked, at.UTC().Format(time.RFC3339), "metadata", "annotations", restartAnnotation) // the API server has checked the types
+	return marked
 }
 
 // cutMark bounds what is stored. kubectl writes a time, but scripts write anything.

@@ -68,12 +68,18 @@ func (h *History) extend(all Contents, live *ConfigMap, now time.Time) Contents 
 	return append(all[max(0, len(all)+1-maxContents):], next)
 }
 
+// IsWrittenBy reports whether a field manager owns a part of the content.
+func (c *ConfigMap) IsWrittenBy(manager string) bool {
+	return slices.ContainsFunc(parseOwners(c.ManagedFields), func(o owner) bool { return o.Manager == manager && o.ownsContent() })
+}
+
+func (o owner) ownsContent() bool { return o.ownsPartOf("data") || o.ownsPartOf("binaryData") }
+
 // findLastWrite returns the latest time at which the content can have changed, unless keys were only removed.
 func (c *ConfigMap) findLastWrite() time.Time {
 	at := c.CreationTimestamp.UTC()
 	for _, o := range parseOwners(c.ManagedFields) {
-		hasContent := o.ownsPartOf("data") || o.ownsPartOf("binaryData")
-		if hasContent && o.wroteAt().After(at) {
+		if o.ownsContent() && o.wroteAt().After(at) {
 			at = o.wroteAt()
 		}
 	}
