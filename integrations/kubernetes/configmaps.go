@@ -70,7 +70,7 @@ func (x *executor) planConfigMaps(ctx context.Context, w workload.Workload, targ
 	isRequired := target.Template.ConfigMaps()
 	for _, name := range slices.Sorted(maps.Keys(isRequired)) {
 		live, err := getConfigMap(ctx, x.configMaps(), name)
-		past, isGone := history.Find(name, target.Template, w.Template()), apierrors.IsNotFound(err)
+		past, isGone := x.findPast(history, name, target.Template, w.Template()), apierrors.IsNotFound(err)
 		_, isStillUsed := w.Template().ConfigMaps()[name]
 		mayBeEdited := x.with.RestoreConfigMaps && err == nil && wasEditedAfter(live, target.GetCreationTimestamp().Time)
 		needsCopy := isGone && isRequired[name]

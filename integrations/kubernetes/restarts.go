@@ -97,11 +97,20 @@ func (x *executor) listEdits(t workload.Template) []edits.Edit {
 	return slices.Concat(start.Release.Edits, start.Waiting.Edits)
 }
 
-// findPast is History.Find for a target that may be a restart. That began later than its template.
+// findPast is History.Find with the restarts. A target that is one began later than its template. An edit that a restart
+// applied during the bad release's watch is part of that release, if it may be undone without a person.
 func (x *executor) findPast(history undo.History, name string, target, bad workload.Template) undo.Past {
 	past := history.Find(name, target, bad)
 	if x.starts().ReleaseOf(edits.Identify(target)).Data != "" {
 		past.First = past.Last
+	}
+	start, _ := x.starts().Find(edits.Identify(bad))
+	if start.Waiting == nil || past.Last == nil {
+		return past
+	}
+	e, isApplied := edits.FindEdit(start.Waiting.Edits, name)
+	if isApplied && e.From == past.Last.Hash() && e.Doubt == "" && e.Obstacle == "" {
+		past.Brought = e.To
 	}
 	return past
 }

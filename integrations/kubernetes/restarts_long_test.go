@@ -28,6 +28,7 @@ type restartedWorkload struct {
 	*memoryStore
 	isWatched atomic.Bool
 	started   chan rules.Deployment
+	last      atomic.Pointer[rules.Deployment]
 	restarts  int
 }
 
@@ -58,6 +59,7 @@ func newRestartedWorkload(t *testing.T, fields string) *restartedWorkload {
 			Plans: []rollouts.Plan{{Plan: &rules.Plan{Service: "checkout"}}}, ResolveAliases: func(d rules.Deployment) rules.Deployment { return d },
 			SetProblemCount: func(int) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler), OnListed: func() { close(isListed) },
 			Announce: func(_ context.Context, d rules.Deployment) error {
+				w.last.Store(&d)
 				if d.Step == rules.DeploymentStarted {
 					w.started <- d
 				}
@@ -216,6 +218,24 @@ func TestRestartStaysAReleaseIfAToolTakesItsMarkAway(t *testing.T) {
 	})
 	if len(w.started) > 0 {
 		t.Fatalf("%s has ended its watch", (<-w.started).Version)
+	}
+	w.expectRollback(actions.ResultDone, "is restored", "1.0")
+	w.expectSettings("map[pool:large]")
+}
+
+func TestEditDuringAWatchIsNamedAndGoesBackWithItsRelease(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.deploy("2.0", usesSettings)
+	w.expectRelease("2.0")
+	w.waitForCopies()
+	w.isWatched.Store(true)
+	w.edit("data: {pool: small}")
+	w.restart()
+	w.waitUntil(func() bool {
+		return strings.Contains(fmt.Sprint(w.last.Load().Differences), "pool of the ConfigMap settings (by a later")
+	})
+	if version := w.last.Load().Version; version != "2.0" {
+		t.Errorf("%s has ended the watch", version)
 	}
 	w.expectRollback(actions.ResultDone, "is restored", "1.0")
 	w.expectSettings("map[pool:large]")

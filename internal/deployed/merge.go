@@ -18,7 +18,9 @@ func Merge(known, more rules.Deployment) rules.Deployment {
 	d.Commit = chooseExact(d.Commit, more.Commit, rules.IsSameVersion)
 	d.Artifact = chooseExact(d.Artifact, more.Artifact, isSameArtifact)
 	d.Image = cmp.Or(d.Image, more.Image)
-	d.Differences = listOr(d.Differences, more.Differences)
+	if len(more.Differences) > len(d.Differences) { // a restart has added to them
+		d.Differences = more.Differences
+	}
 	d.RollbackDoubt = cmp.Or(d.RollbackDoubt, more.RollbackDoubt)
 	d.Release = cmp.Or(d.Release, more.Release)
 	if IsIrreversible(more) {

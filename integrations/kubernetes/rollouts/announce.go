@@ -118,6 +118,9 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		if event == nil {
 			event = a.repeatIfMarkedSince(r, s)
 		}
+		if event == nil {
+			event, r = r.repeatIfEditedSince()
+		}
 		if event != nil {
 			event.EventSource, event.Release = a.Source.Name, r.Helm.ReleaseID()
 			a.markIrreversible(event, s)

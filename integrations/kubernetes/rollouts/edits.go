@@ -153,6 +153,23 @@ func (a *announcer) listDifferences(ctx context.Context, r record, s *snapshot) 
 	return edits.ListDifferences(revisions[i].Template, w.Template(), applied)
 }
 
+// repeatIfEditedSince returns the last event again if a restart has added to what its version changes, and otherwise nil.
+func (r record) repeatIfEditedSince() (*rules.Deployment, record) {
+	waiting := r.Starts.Last().Waiting
+	if waiting == nil || r.Unmarked == nil || r.Unmarked.Version != r.Version {
+		return nil, r
+	}
+	var event *rules.Deployment
+	for _, name := range edits.ListDifferences(nil, nil, waiting.Edits) {
+		name += " (by a later restart)"
+		if !slices.Contains(r.Differences, name) && len(r.Differences) < edits.MaxDifferences {
+			r.Differences = append(slices.Clip(r.Differences), name)
+			event = new(*r.Unmarked)
+		}
+	}
+	return event, r
+}
+
 // describeContent adds what the version changes to an event of its rollout.
 func (r record) describeContent(event *rules.Deployment, s *snapshot) {
 	if event.Step != rules.DeploymentStarted && event.Step != rules.DeploymentFinished {

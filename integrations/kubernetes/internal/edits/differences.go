@@ -12,8 +12,8 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
-// maxDifferences bounds an event. A message names fewer.
-const maxDifferences = 20
+// MaxDifferences bounds an event. A message names fewer.
+const MaxDifferences = 20
 
 // ListDifferences names the keys, variables, arguments and resources that a release changes. It returns no value, because any
 // may be a secret. The old template is nil if it is unknown.
@@ -38,7 +38,7 @@ func ListDifferences(before, after workload.Template, edits []Edit) (all []strin
 			}
 		}
 	}
-	return all[:min(len(all), maxDifferences)]
+	return all[:min(len(all), MaxDifferences)]
 }
 
 // settings has a text that stands for each value, by the words for the setting.
