@@ -97,20 +97,26 @@ func (x *executor) listEdits(t workload.Template) []edits.Edit {
 	return slices.Concat(start.Release.Edits, start.Waiting.Edits)
 }
 
-// findPast is History.Find with the restarts. A target that is one began later than its template. An edit that a restart
-// applied during the bad release's watch is part of that release, if it may be undone without a person.
+// findPast is History.Find with the restarts, which the history knows nothing of.
 func (x *executor) findPast(history undo.History, name string, target, bad workload.Template) undo.Past {
-	past := history.Find(name, target, bad)
-	if x.starts().ReleaseOf(edits.Identify(target)).Data != "" {
+	starts, good := x.starts(), edits.Identify(target)
+	past := history.FindByHash(name, good.Configuration, starts.ReleaseOf(edits.Identify(bad)).Configuration)
+	if starts.ReleaseOf(good).Data != "" { // it began later than its template
 		past.First = past.Last
 	}
-	start, _ := x.starts().Find(edits.Identify(bad))
-	if start.Waiting == nil || past.Last == nil {
-		return past
-	}
-	e, isApplied := edits.FindEdit(start.Waiting.Edits, name)
-	if isApplied && e.From == past.Last.Hash() && e.Doubt == "" && e.Obstacle == "" {
-		past.Brought = e.To
+	for _, part := range starts.ListPartsOf(edits.Identify(bad), good) {
+		if past.Brought != "" || past.Last == nil {
+			break
+		}
+		e, isApplied := edits.FindEdit(part.Edits, name)
+		mayUndo := isApplied && e.Doubt == "" && e.Obstacle == "" && history.Copies[e.From] != nil
+		isOfTarget := e.From == past.Last.Hash() || e.To == past.Last.Hash()
+		switch {
+		case !part.IsRestart:
+			past.Brought = history.FindByHash(name, good.Configuration, part.Configuration).Brought
+		case mayUndo && isOfTarget:
+			past.Last, past.Brought = history.Copies[e.From], e.To
+		}
 	}
 	return past
 }

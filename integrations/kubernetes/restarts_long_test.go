@@ -85,6 +85,15 @@ func (w *restartedWorkload) restart() {
 	w.waitUntil(func() bool { state, _ := w.get().Rollout(); return state == workload.RolloutComplete })
 }
 
+// waitForStart returns once the follower has seen the template.
+func (w *restartedWorkload) waitForStart() {
+	w.waitUntil(func() bool {
+		x, current := w.newExecutor(), w.get()
+		x.loadStarts(w.Context(), current)
+		return x.starts().EndsWith(edits.Identify(current.Template()))
+	})
+}
+
 // expectRelease makes it the version to roll back.
 func (w *restartedWorkload) expectRelease(prefix string) (d rules.Deployment) {
 	w.Helper()
@@ -211,11 +220,7 @@ func TestRestartStaysAReleaseIfAToolTakesItsMarkAway(t *testing.T) {
 	w.expectRelease(restartPrefix)
 	w.edit("data: {pool: small}") // so that the next template is dated after these pods
 	w.patch(`{"spec": {"template": {"metadata": {"annotations": null}}}}`)
-	w.waitUntil(func() bool {
-		x, current := w.newExecutor(), w.get()
-		x.loadStarts(t.Context(), current)
-		return x.starts().EndsWith(edits.Identify(current.Template()))
-	})
+	w.waitForStart()
 	if len(w.started) > 0 {
 		t.Fatalf("%s has ended its watch", (<-w.started).Version)
 	}
@@ -239,4 +244,30 @@ func TestEditDuringAWatchIsNamedAndGoesBackWithItsRelease(t *testing.T) {
 	}
 	w.expectRollback(actions.ResultDone, "is restored", "1.0")
 	w.expectSettings("map[pool:large]")
+}
+
+func TestImageGoesBackWithItsEditWhetherAReloaderComesFirstOrLast(t *testing.T) {
+	t.Parallel()
+	for name, isFirst := range map[string]bool{"first": true, "last": false} {
+		t.Run(name, func(t *testing.T) {
+			w := newRestartedWorkload(t, "")
+			reload := func() { w.patch(`{"spec": {"template": {"metadata": {"annotations": {"reloaded": "small"}}}}}`) }
+			w.edit("data: {pool: small}")
+			reloaded := ""
+			if isFirst {
+				reload()
+				reloaded = w.expectRelease("1.0+config.").Version
+			}
+			w.applySpec(checkoutSpec("2.0", "", usesSettings))
+			w.expectRelease("2.0")
+			w.waitForCopies()
+			if !isFirst {
+				reload()
+			}
+			w.waitForStart()
+			w.subject.TargetVersion, w.subject.KnownConfigurations = "1.0", reloaded
+			w.expectRollback(actions.ResultDone, "is restored", "1.0")
+			w.expectSettings("map[pool:large]")
+		})
+	}
 }

@@ -154,6 +154,11 @@ type Past struct {
 
 // Find looks at the target's last time before the bad template, so its answer is the same after the rollback.
 func (h *History) Find(name string, target, bad workload.Template) Past {
+	return h.FindByHash(name, target.Hash(), bad.Hash())
+}
+
+// FindByHash is Find for the hashes of two templates.
+func (h *History) FindByHash(name, target, bad string) Past {
 	earlier, badUse := findLastUse(h.Releases, bad, name)
 	_, u := findLastUse(earlier, target, name)
 	past := Past{First: h.Copies[cmp.Or(u.Brought, u.Found)], Last: h.Copies[u.Last]}
@@ -164,8 +169,7 @@ func (h *History) Find(name string, target, bad workload.Template) Past {
 }
 
 // findLastUse also returns the releases up to the template's last, or all if it has none.
-func findLastUse(releases []release, t workload.Template, name string) ([]release, use) {
-	configuration := t.Hash()
+func findLastUse(releases []release, configuration, name string) ([]release, use) {
 	for i, r := range slices.Backward(releases) {
 		if r.Configuration == configuration {
 			return releases[:i+1], r.Uses[name]
