@@ -1,0 +1,4 @@
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: {{ .Release.Name }}}
+data: {QUEUE: orders, PAYMENTS_HOST: {{ .Values.payments }}}

@@ -1,0 +1,2 @@
+payments: payments.shop
+checksum: false   # whether the pod template has the ConfigMap's checksum
