@@ -63,6 +63,9 @@ STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
 SLOWEST    = ./cmd/bakewatch/internal/e2e ./integrations/nats
 # The demo judges how fast its shop answers, and other tests would slow that down.
 ALONE      = ./cmd/bakewatch/internal/demo/
+# Its tests read dist/, which other long tests move. So they have targets of their own.
+ON_NODE    = ./cmd/internal/realnode/
+TEST_NODE  = PATH="$(NODE_TOOLS)/bin:$(KUBERNETES)/bin:$$PATH" $(GO_LONG) -count 1 -v $(ON_NODE)
 # Every fuzz target as folder:name.
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 # Checks the accessibility of the dashboard. Without npm, its test is skipped.
@@ -75,9 +78,10 @@ KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/kubernetes
 GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
 THIRDPARTY ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/thirdparty
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
+NODE_TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/node
 
 .DEFAULT_GOAL := help
-.PHONY: help version build dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
+.PHONY: help version build dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories trial-release test-archive node-tools test-node test-node-short test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -123,9 +127,21 @@ test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kuberne
 
 # Without DIST_ENV, it links what the tests have compiled. Without cgo, it would compile everything again.
 # Likewise, the image gets the tests' Helm, if there is one.
-test-archive: ## Build a trial release for this Linux machine in dist/, and run the demo from its archive
+trial-release:
 	$(MAKE) dist PLATFORMS="linux/$$($(GO) env GOARCH)" DIST_ENV= 'HELM=$$(wildcard $(KUBERNETES)/bin/helm)'
+
+test-archive: trial-release ## Build a trial release for this Linux machine in dist/, and run the demo from its archive
 	$(MAKE) dist-check
+
+node-tools:
+	tools/kubernetes/install '$(KUBERNETES)'
+	tools/node/install '$(NODE_TOOLS)'
+
+test-node: node-tools trial-release ## Follow the guide to Kubernetes on a real node, with a trial release (needs root and cgroup v1)
+	$(TEST_NODE) -run '^TestGuideProtectsWorkloadsOnARealNode$$'
+
+test-node-short: node-tools trial-release ## The same with only a crash loop
+	$(TEST_NODE) -run '^TestCrashLoopGoesBackOnARealNode$$'
 
 test-long: test-simulated test-real ## Run the longer tests, which are the next two
 
@@ -134,17 +150,17 @@ test-simulated: ## Run the long tests on a simulated clock
 
 # They mostly wait, so more of them run at once than there are cores.
 test-real: test-tools ## Run the long tests in real time: faults, kills, clusters, a browser
-	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin:$(THIRDPARTY)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE),$(LONG))
+	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin:$(THIRDPARTY)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE) $(ON_NODE),$(LONG))
 	@$(TEST_LONG) $(ALONE)
 
-test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race and vuln
-	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test-repeats lint api vuln test-long test-race test-archive
+test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race, test-node and vuln
+	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test-repeats lint api vuln test-long test-race test-archive test-node
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 
-test-tools: $(AXE) $(UNLEASH) $(EXPRESS) $(NPM_APPS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core, Traefik, MinIO, CoreDNS, Verdaccio, vnu
+test-tools: node-tools $(AXE) $(UNLEASH) $(EXPRESS) $(NPM_APPS) ## Get what the longer tests need: Kubernetes, containerd, Argo CD, Gitea, Unleash, Express, axe-core, Traefik, MinIO, CoreDNS, Verdaccio, vnu
 	tools/kubernetes/install '$(KUBERNETES)' full
 	tools/gitea/install '$(GITEA)'
 	tools/thirdparty/install '$(THIRDPARTY)'
