@@ -5,13 +5,14 @@
 //
 //	crash    exits with 1 after 2s
 //	oom      is OOMKilled after 2m
+//	unlive   fails its liveness probe, and is stopped after 14s
 //	unready  never passes its readiness probe
 //	missing  can't be pulled
 //	nomount  waits for a ConfigMap
 //	huge     fits on no node
 //	errors   fails 20% of its requests
 //
-// All others are healthy.
+// All others are healthy. Each container behaves as if it had a readiness probe. Package realnode runs the real kubelet.
 package kubelet
 
 import (
@@ -42,6 +43,7 @@ type Kubelet struct {
 
 	scheduled int
 	written   map[types.UID]string // the latest status
+	counts    map[string]int       // of Events, by name
 	pods      atomic.Pointer[[]pod]
 }
 
@@ -61,7 +63,7 @@ func (k *Kubelet) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	k.written = map[types.UID]string{}
+	k.written, k.counts = map[types.UID]string{}, map[string]int{}
 	wait.UntilWithContext(ctx, k.syncPods, time.Second)
 	return nil
 }
@@ -82,9 +84,6 @@ func (k *Kubelet) syncPods(ctx context.Context) {
 
 func (k *Kubelet) syncPod(ctx context.Context, p pod) error {
 	pods := k.resource("pods", p.Namespace)
-	if p.DeletionTimestamp != nil {
-		return pods.Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64), Preconditions: &metav1.Preconditions{UID: &p.UID}})
-	}
 	if p.Spec.NodeName == "" && p.fits() {
 		k.scheduled++
 		binding := newObject("Binding", p.Name, object{"target": object{"name": fmt.Sprint("node-", k.scheduled%nodeCount)}})
@@ -92,28 +91,24 @@ func (k *Kubelet) syncPod(ctx context.Context, p pod) error {
 			return err
 		}
 	}
-	status, w := p.statusAt(time.Now())
+	now := time.Now()
+	if err := k.writeStatus(ctx, p, now); err != nil || !p.hasStopped(now) {
+		return err
+	}
+	return pods.Delete(ctx, p.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64), Preconditions: &metav1.Preconditions{UID: &p.UID}})
+}
+
+func (k *Kubelet) writeStatus(ctx context.Context, p pod, now time.Time) error {
+	status, events := p.statusAt(now)
 	patch, err := json.Marshal(object{"status": status})
 	if err != nil || k.written[p.UID] == string(patch) {
 		return err
 	}
-	if _, err := pods.Patch(ctx, p.Name, types.MergePatchType, patch, metav1.PatchOptions{}, "status"); err != nil {
+	if _, err := k.resource("pods", p.Namespace).Patch(ctx, p.Name, types.MergePatchType, patch, metav1.PatchOptions{}, "status"); err != nil {
 		return err
 	}
 	k.written[p.UID] = string(patch)
-	return k.recordWarning(ctx, p, w)
-}
-
-func (k *Kubelet) recordWarning(ctx context.Context, p pod, w warning) error {
-	if w.reason == "" {
-		return nil
-	}
-	now := metav1.Now()
-	_, err := k.resource("events", p.Namespace).Create(ctx, newObject("Event", fmt.Sprintf("%s.%x", p.Name, now.UnixNano()), object{
-		"type": "Warning", "reason": w.reason, "message": w.message, "count": 1, "firstTimestamp": now, "lastTimestamp": now,
-		"involvedObject": object{"apiVersion": "v1", "kind": "Pod", "namespace": p.Namespace, "name": p.Name, "uid": p.UID},
-	}), metav1.CreateOptions{})
-	return err
+	return k.recordEvents(ctx, p, events)
 }
 
 func (k *Kubelet) resource(name, namespace string) dynamic.ResourceInterface {

@@ -50,7 +50,7 @@ spec:
     metadata: {labels: {app: %[1]s}}
     spec:
       schedulerName: stand-in
-      containers: [{name: app, image: "registry.example.com/%[1]s:1.0.0"}]
+      containers: [{name: app, image: "registry.example.com/%[1]s:1.0.0", terminationMessagePolicy: FallbackToLogsOnError}]
 `
 
 // storyRelease is a service's first release under watch, and what must become of it.
