@@ -59,7 +59,7 @@ func (c *cluster) expectGoodAnswers(t *testing.T, workload string) {
 	t.Helper()
 	address := c.run(t, "kubectl get --namespace shop --output 'jsonpath={.spec.clusterIP}' service/"+workload)
 	testkit.Poll(t, 5*time.Second, testkit.Patience, "the Service answers all requests", func() bool {
-		_, err := c.try("curl --fail --fail-early --max-time 10 --header 'Connection: close' 'http://" + address + "/?[1-100]'")
+		_, err := c.try("curl --fail --fail-early --parallel --parallel-immediate --max-time 10 --header 'Connection: close' 'http://" + address + "/?[1-100]'")
 		return err == nil
 	})
 }

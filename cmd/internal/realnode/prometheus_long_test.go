@@ -21,7 +21,7 @@ const (
 	historyLength  = 30 * time.Minute
 	scrapeInterval = 15 * time.Second // as in prometheus.yaml
 	podRequestRate = 5                // a second: the customer's ten, on two pods
-	usualLatency   = 20e-6            // seconds
+	usualLatency   = 0.3              // seconds, as in testdata/shop
 )
 
 // target is a pod, for Prometheus's HTTP service discovery. Debian's build can't ask Kubernetes itself.
@@ -91,7 +91,11 @@ func formatHistory(targets []target, end time.Time) string {
 			write("http_request_duration_seconds_sum", `,code="200"`, requests*usualLatency)
 			write("http_request_duration_seconds_bucket", `,code="200",le="+Inf"`, requests)
 			for _, bound := range prometheus.DefBuckets {
-				write("http_request_duration_seconds_bucket", fmt.Sprintf(`,code="200",le="%g"`, bound), requests)
+				within := requests
+				if bound < usualLatency {
+					within = 0
+				}
+				write("http_request_duration_seconds_bucket", fmt.Sprintf(`,code="200",le="%g"`, bound), within)
 			}
 		}
 	}

@@ -48,7 +48,7 @@ func (c *cluster) startRelease(t *testing.T, s story) release {
 	before := c.readSpec(t, s.workload)
 	r := release{s, time.Now(), before}
 	t.Cleanup(func() {
-		if t.Failed() {
+		if t.Failed() || c.countPages(s.workload) > 1 {
 			t.Logf("released at %s:\n%s", r.at.UTC().Format(time.TimeOnly), joinMessages(c.listMessages(s.workload)))
 		}
 	})

@@ -19,6 +19,7 @@ import (
 
 const (
 	requestInterval = 100 * time.Millisecond  // of a customer. The test's history has the same rate
+	workTime        = 300 * time.Millisecond  // of a request, as in that history. A busy machine adds little to it
 	leakInterval    = 1500 * time.Millisecond // for each MiB, so that a pod serves for over a minute within its 64 MiB
 	drainTime       = 2 * time.Second         // kube-proxy takes a moment to stop sending requests
 )
@@ -69,6 +70,7 @@ func serve() {
 }
 
 func sell(w http.ResponseWriter, _ *http.Request) {
+	time.Sleep(workTime)
 	isFaulty := fault == "errors" || os.Getenv("PAYMENTS_HOST") != "payments.shop"
 	if isFaulty && rand.Float64() < 0.3 {
 		log.Print("ERROR the payment failed")
