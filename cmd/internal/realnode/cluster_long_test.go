@@ -41,7 +41,7 @@ func startCluster(t *testing.T, stories ...story) *cluster {
 	c.startPrometheus(t)
 	t.Cleanup(func() {
 		if t.Failed() {
-			state, err := c.try("kubectl get pods --all-namespaces; kubectl logs deployment/bakewatch --namespace bakewatch | grep -v INFO")
+			state, err := c.try("kubectl get pods --all-namespaces; kubectl logs deployment/bakewatch --namespace bakewatch | sed /INFO/d")
 			t.Log(state, err)
 		}
 	})

@@ -21,22 +21,22 @@ const repositoryRoot = "../../.."
 // addedValues are all that the test adds to the guide's. The default budget would ask before the fourth rollback.
 const addedValues = `
 secrets: [test]
-configs:
-  test: |
-    budget.all                = "10 in 1h"
-    workloads.default.may_set = ["bake"]
-    notify                    = { chat = ["inbox"], page = ["inbox", "pager"] }
+config: |
+  budget.all                = "10 in 1h"
+  workloads.default.may_set = ["bake"]
+  logs.pods.channels        = ["inbox", "pager"]
+  notify                    = { chat = ["inbox"], page = ["inbox", "pager"] }
 
-    [channel.inbox]
-    use         = "webhook"
-    url         = "https://` + serverAddress + `/messages"
-    tls.ca_file = "../secrets/test/ca.crt"
+  [channel.inbox]
+  use         = "webhook"
+  url         = "https://` + serverAddress + `/messages"
+  tls.ca_file = "../secrets/test/ca.crt"
 
-    [channel.pager]
-    use              = "pagerduty"
-    url              = "https://` + serverAddress + `/v2/enqueue"
-    tls.ca_file      = "../secrets/test/ca.crt"
-    routing_key_file = "../secrets/test/key"
+  [channel.pager]
+  use              = "pagerduty"
+  url              = "https://` + serverAddress + `/v2/enqueue"
+  tls.ca_file      = "../secrets/test/ca.crt"
+  routing_key_file = "../secrets/test/key"
 `
 
 // guide is docs/kubernetes.md, with the release in dist/ that it installs.

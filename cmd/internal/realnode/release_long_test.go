@@ -16,7 +16,7 @@ type story struct {
 	fault    string // of the image 2.4.0, for testdata/shop
 	release  string // a script. Without it or Helm, the release is the guide's kubectl set image
 	usesHelm bool   // the release is the guide's helm upgrade, which sets PAYMENTS_HOST to newValue
-	turn     int    // among the stories that fail in the same way
+	turn     int    // its release waits for so many turns
 	page     string // a pattern for its pages
 	logLine  string // what the dashboard must keep of the pods' logs
 }
@@ -37,7 +37,7 @@ type release struct {
 func (c *cluster) startRelease(t *testing.T, s story) release {
 	t.Helper()
 	due := time.Now().Add(time.Duration(s.turn) * turnLength)
-	testkit.ExpectWithin(t, testkit.Patience, "it is this story's turn", func() bool { return time.Now().After(due) })
+	testkit.ExpectWithin(t, outcomePatience, "it is this story's turn", func() bool { return time.Now().After(due) })
 	script := s.release
 	switch {
 	case s.usesHelm:

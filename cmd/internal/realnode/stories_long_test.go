@@ -19,6 +19,7 @@ var (
 	crashLoop   = story{workload: "cart", fault: "crash", page: `(?s)exit code 1\b.*DATABASE_URL is not set`, logLine: "ERROR DATABASE_URL is not set"}
 )
 
+// The last three begin when the others are back, because five releases that fail together count as a shared outage.
 var badStories = map[string]story{
 	"a crash loop":            crashLoop,
 	"30% errors":              {workload: "checkout", fault: "errors", page: `% of requests fail`},
@@ -26,15 +27,15 @@ var badStories = map[string]story{
 	"an OOM kill":             {workload: "reports", fault: "leak", page: `OOMKilled`},
 	"a failed liveness probe": {workload: "ranking", fault: "probe", turn: 1, page: `liveness probe`},
 	"a changed variable": {
-		workload: "accounts", turn: 2, page: `DB_HOST`,
+		workload: "accounts", turn: 5, page: `DB_HOST`,
 		release: "kubectl set env deployment/accounts --namespace shop DB_HOST=" + newValue,
 	},
 	"an edited ConfigMap and a restart": {
-		workload: "mailer", turn: 1, page: `PAYMENTS_HOST`,
+		workload: "mailer", turn: 5, page: `PAYMENTS_HOST`,
 		release: `kubectl patch configmap/mailer --namespace shop --patch '{"data": {"PAYMENTS_HOST": "` + newValue + `"}}'
 			kubectl rollout restart deployment/mailer --namespace shop`,
 	},
-	"a ConfigMap in a Helm upgrade": {workload: "store", usesHelm: true, turn: 2, page: `PAYMENTS_HOST`},
+	"a ConfigMap in a Helm upgrade": {workload: "store", usesHelm: true, turn: 6, page: `PAYMENTS_HOST`},
 }
 
 func TestGuideProtectsWorkloadsOnARealNode(t *testing.T) {
