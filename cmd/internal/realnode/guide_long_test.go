@@ -106,6 +106,6 @@ func (c *cluster) readDaemonLog(t *testing.T) string {
 func (c *cluster) readDashboard(t *testing.T, path string) string {
 	t.Helper()
 	password := c.guide.findCommand(t, "kubectl get secret")
-	page := c.run(t, `curl --fail --silent --show-error --user "admin:$(`+password+`)" http://localhost:9595`+path)
+	page := c.run(t, `curl --fail --silent --show-error --user "admin:$(`+password+`)" "http://localhost:9595`+path+`"`)
 	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page, " "))), " ")
 }

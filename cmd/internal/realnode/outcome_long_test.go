@@ -77,7 +77,7 @@ func (c *cluster) expectLogLine(t *testing.T, s story, watch string) {
 	testkit.Poll(t, 2*time.Second, testkit.Patience, "the bad version's pods are gone", func() bool {
 		return c.run(t, "kubectl get pods --namespace shop --output 'jsonpath={..spec..image}' --selector app="+s.workload+" | grep -c 2.4.0 || true") == "0"
 	})
-	expectMatch(t, "the watch's page", c.readDashboard(t, "/watches/"+watch), s.logLine)
+	expectMatch(t, "the watch's page", c.readDashboard(t, "/watches/"+watch+"?lines"), s.logLine)
 }
 
 func expectMatch(t *testing.T, what, text, pattern string) {
