@@ -137,7 +137,7 @@ func describeNeededVotes(q *authority.Question) string {
 func listWarnings(m *actions.Message, e messageContext) (lines []string) {
 	w := e.watchAfter
 	r := *w.Ruling
-	lines = append(lines, describeRollbackDoubt(w), describeDoubtAboutTarget(r), remarkOnTarget(r), offerAlternative(w), describeSharedVote(e))
+	lines = append(lines, describeFailingPods(w), describeRollbackDoubt(w), describeDoubtAboutTarget(r), remarkOnTarget(r), offerAlternative(w), describeSharedVote(e))
 	lines = append(lines, explainOnCallFallbacks(r)...)
 	lines = append(lines, w.Plan.Origin.DescribeChange(w.Deployment.Labels))
 	if r.Release != nil {

@@ -118,7 +118,7 @@ func addImpact(m *actions.Message, w *watcher.Watch, shown rules.Evaluation) {
 			addChatLines(m, line)
 		}
 	}
-	addPageLines(m, describeRuleThatCannotCount(w), ownsigns.Summarize(w.OwnSigns))
+	addPageLines(m, describeFailingPods(w), describeRuleThatCannotCount(w), ownsigns.Summarize(w.OwnSigns))
 }
 
 func findEvaluationOfReason(r authority.Ruling, reason string) rules.Evaluation {
@@ -191,15 +191,6 @@ func describeRuleThatCannotCount(w *watcher.Watch) string {
 		}
 	}
 	return ""
-}
-
-// hasNoReadyPod goes by a breached rule pods, whose value is the version's ready pods.
-func hasNoReadyPod(w *watcher.Watch) bool {
-	return slices.ContainsFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool {
-		spec, _ := w.Plan.FindRule(e.RuleName)
-		isZero := e.MeasuredValue == nil || *e.MeasuredValue == 0
-		return spec.Kind == rules.KindPods && e.Verdict == rules.VerdictBreached && isZero
-	})
 }
 
 func addDeployment(m *actions.Message, w *watcher.Watch) {

@@ -49,6 +49,9 @@ func OfWatch(w watcher.WatchView, now time.Time) []Plot {
 			version: shortenVersion(w.Version), target: shortenVersion(w.RollbackTarget), requiredEValue: findRequiredEValue(w, e), isPersonAsked: w.Question != nil,
 			ruleName: e.RuleName,
 		}
+		if kindOfRule(w, e.RuleName) == rules.KindInstances && w.Plan != nil && w.Plan.SeriesSelection.PodLabel != "" { // it counts the old ones too
+			p.version = "all pods"
+		}
 		if len(w.Controls) > 0 {
 			p.controls = new(w.Controls)
 		}

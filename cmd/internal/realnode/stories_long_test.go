@@ -70,7 +70,7 @@ func (c *cluster) playHealthyStory(t *testing.T) {
 	closed := c.waitForMessage(t, healthy.workload, "closed", outcomePatience)
 	c.expectEvent(t, healthy.workload, "Passed")
 	expectMatch(t, "the workload", c.readSpec(t, healthy.workload), `catalog:2\.4\.0`)
-	expectNoMatch(t, "the daemon's log", c.readDaemonLog(t), `"WARN".*can't tell which version is live.*catalog`)
+	expectNoMatch(t, "the daemon's log", c.readDaemonLog(t), `"WARN".*(can't tell which version is live.*catalog|no container of)`)
 	c.expectMessages(t, healthy)
 	pages := c.countPages(healthy.workload)
 	if pages > 0 {

@@ -5,6 +5,7 @@ package logs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -218,7 +219,9 @@ func (j *Job) startDueTasks(ctx context.Context, tasks *sync.WaitGroup) {
 }
 
 func (j *Job) runRead(ctx context.Context, r *record, read *reading) {
-	if err := read.run(ctx, j.newPods(read.source)); err != nil && ctx.Err() == nil {
+	err := read.run(ctx, j.newPods(read.source))
+	_, hasNoLog := errors.AsType[logsource.NotStartedError](err)
+	if err != nil && !hasNoLog && ctx.Err() == nil {
 		j.Log.Warn("reading logs failed", "logs", read.source.Name, "watch", r.watch, "err", err)
 	}
 	j.mu.Lock()

@@ -34,11 +34,16 @@ type Pods struct {
 	ListContainers func(t Target) []cluster.Container
 }
 
+// NotStartedError means that a version has no log, as when its image is missing or its pods are gone.
+type NotStartedError struct{ version string }
+
+func (e NotStartedError) Error() string { return "no container of " + e.version + " has started" }
+
 // ReadVersion implements Source. It prefers containers that have crashed.
 func (p Pods) ReadVersion(ctx context.Context, t Target, now time.Time) (*logpattern.Sample, error) {
 	containers := p.choose(t, func(c cluster.Container) bool { return c.Version == t.Version })
 	if len(containers) == 0 {
-		return nil, fmt.Errorf("no container of %s has started", t.Version)
+		return nil, NotStartedError{t.Version}
 	}
 	return p.sample(ctx, containers, t.DeployedAt.Add(-time.Duration(p.Config.Past)), now.Add(time.Minute)) // a node has its own clock
 }

@@ -26,4 +26,4 @@ spec:
           envFrom: [{configMapRef: {name: {{ $name }}}}]
           resources: {limits: {memory: 64Mi}, requests: {cpu: 20m}}
           readinessProbe: {httpGet: {path: /ready, port: 8080}, periodSeconds: 3, timeoutSeconds: 5}
-          livenessProbe: {httpGet: {path: /alive, port: 8080}, timeoutSeconds: 5}
+          livenessProbe: {httpGet: {path: /alive, port: 8080}, periodSeconds: 5, timeoutSeconds: 5}
