@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/paging"
@@ -60,4 +61,16 @@ func waitsForLackOfControl(w *watcher.Watch) bool {
 		spec, _ := w.Plan.FindRule(e.RuleName)
 		return permit.IsCompared(spec) && w.Ruling.ExpectedAutoRollback.IsPossible && !guard.EndOfLateWait(e).IsZero()
 	})
+}
+
+// describeFineControl says what the last control has shown, and why that is no rollback yet. It is "" unless it was fine.
+func describeFineControl(w *watcher.Watch, evaluations []rules.Evaluation) string {
+	if len(w.Controls) == 0 || w.Controls.Last().Result != control.Fine {
+		return ""
+	}
+	text := "A control of " + w.Controls.Last().Version + " was fine in the same minutes, so this deployment is the likely cause."
+	if slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool { return e.Sign == rules.SignColdStart }) {
+		text += " It may still be a cold start, so a rollback waits for the warm-up."
+	}
+	return text
 }

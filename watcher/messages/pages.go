@@ -51,6 +51,7 @@ func followRoute(m *actions.Message, audiences []actions.Audience, e watcher.Ent
 // addGraveHarm is for harm that no ruling speaks of.
 func addGraveHarm(m *actions.Message, e messageContext, figures []string) {
 	w, blame := e.watchAfter, "It isn't known yet whether this deployment is the cause."
+	blame = cmp.Or(describeFineControl(w, e.Evaluations), blame)
 	for _, evaluation := range e.Evaluations {
 		if harm := evaluation.GraveHarm; harm != nil {
 			figures = append(figures, "Seen since "+authority.FormatTimeInUTC(harm.Since)+".")
@@ -62,6 +63,7 @@ func addGraveHarm(m *actions.Message, e messageContext, figures []string) {
 	addPageLines(m, joinSentences(figures...), ownsigns.Summarize(w.OwnSigns))
 	addDeployment(m, w)
 	addWholeLine(m, blame)
+	addWholeLine(m, w.Deployment.RollbackDoubt)
 	addPageLines(m, describeNextStep(w, e.At))
 	addCommandsOfNote(m, w)
 	addPageLines(m, "To see what you can do: bakewatch show "+w.ID())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -31,5 +32,16 @@ func TestPageSaysWhatThePodsExplain(t *testing.T) {
 		if page := strings.Join(m.PageLines, " "); !strings.Contains(page, c.want) || strings.Contains(page, c.wantNot) {
 			t.Errorf("%s: %s", name, page)
 		}
+	}
+}
+
+func TestMajorOutageBesideAFineControlWaitsForTheWarmUp(t *testing.T) {
+	w := &watcher.Watch{Plan: &rules.Plan{}, Ruling: &authority.Ruling{}, Controls: control.Runs{{Version: "1.0", Result: control.Fine}}}
+	w.Deployment.RollbackDoubt = "Revert the ConfigMap."
+	var m actions.Message
+	addGraveHarm(&m, messageContext{watchAfter: w, Evaluations: []rules.Evaluation{{Sign: rules.SignColdStart}}}, nil)
+	page := strings.Join(m.PageLines, " ")
+	if strings.Contains(page, "isn't known yet") || !strings.Contains(page, "waits for the warm-up. Revert the ConfigMap.") {
+		t.Error(page)
 	}
 }

@@ -22,7 +22,7 @@ var (
 // The last three begin when the others are back, because five releases that fail together count as a shared outage.
 var badStories = map[string]story{
 	"a crash loop":            crashLoop,
-	"30% errors":              {workload: "checkout", fault: "errors", page: `% of requests fail`},
+	"30% errors":              {workload: "checkout", fault: "errors", page: `% of (all the service's )?requests fail`},
 	"a missing image":         {workload: "reviews", page: `ErrImagePull|ImagePullBackOff`},
 	"an OOM kill":             {workload: "reports", fault: "leak", page: `OOMKilled`},
 	"a failed liveness probe": {workload: "ranking", fault: "probe", turn: 1, page: `liveness probe`},
