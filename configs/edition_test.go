@@ -84,11 +84,11 @@ type (
 	}
 )
 
-func (*fakeChatOptions) Check() error   { return nil }
-func (*fakeChatOptions) LacksThreads()  {}
-func (*fakeCommonOptions) Check() error { return nil }
+func (*fakeChatOptions) Check() error     { return nil }
+func (*fakeChatOptions) LacksThreads()    {}
+func (*fakeCommonOptions) Check() error   { return nil }
 func (*fakeClusterRollback) Check() error { return nil }
-func (*fakePagerOptions) Check() error  { return nil }
+func (*fakePagerOptions) Check() error    { return nil }
 
 func filterOf(channel configs.ChannelOrExecutorConfig) paging.Filter {
 	if common, has := channel.CommonChannelOptions.(*fakeCommonOptions); has {

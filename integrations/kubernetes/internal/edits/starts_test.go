@@ -76,7 +76,14 @@ func TestOnlyARestartThatAppliesAnEditIsARelease(t *testing.T) {
 		{"its revert", func() { c.content = "a"; c.restart() }, "1/"},
 		{"a reloader", func() { c.content = "c"; c.reload(); c.endWait() }, "1 with c/"},
 		{"the reloader's answer to a restore", func() { c.content = "a"; c.start(first); c.reload() }, "1/"},
-		{"an edit that waits, and its revert", func() { c.start(first); c.content = "f"; c.restart(); c.content = "a"; c.restart(); c.endWait() }, "1/"},
+		{"an edit that waits, and its revert", func() {
+			c.start(first)
+			c.content = "f"
+			c.restart()
+			c.content = "a"
+			c.restart()
+			c.endWait()
+		}, "1/"},
 		{"another edit", func() { c.content = "g"; c.restart(); c.endWait() }, "1/g"},
 		{"the one that has waited before", func() { c.content = "f"; c.restart(); c.endWait(); expectEdit("g") }, "1/f"},
 		{"older contents wait for the watch", func() { c.content = "a"; c.restart() }, "1/f"},
