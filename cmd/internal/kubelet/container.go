@@ -54,7 +54,8 @@ func (p pod) runState(c container, start, now time.Time) containerState {
 		}
 		s.state = terminated(e, start, end)
 		s.lastExit = s.state
-		if start = end.Add(backOff + startTime); now.Before(start) {
+		start = end.Add(backOff + startTime)
+		if now.Before(start) {
 			if c.behavior() == "unlive" {
 				s.events = []event{
 					warning("Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 404"),
