@@ -188,12 +188,15 @@ func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) er
 	})
 }
 
+func (d *Daemon) newPodSampler() podselect.Sampler {
+	return podselect.Sampler{PodsOf: d.intake.Inventory.PodsOf, FindPlan: d.partition.FindPlan, Next: d.prometheusSampler}
+}
+
 func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEntry func(*watcher.Lane, watcher.Entry)) (*loop.Owner, error) {
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
-	byPods := podselect.Sampler{PodsOf: d.intake.Inventory.PodsOf, FindPlan: d.partition.FindPlan, Next: d.prometheusSampler}
-	var sampler rules.Sampler = cluster.Sampler{Inventory: d.intake.Inventory, Next: byPods}
+	var sampler rules.Sampler = cluster.Sampler{Inventory: d.intake.Inventory, Next: d.newPodSampler()}
 	if d.cfg.WrapSampler != nil {
 		sampler = d.cfg.WrapSampler(sampler)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podselect"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/releaserows"
@@ -20,14 +21,21 @@ type historyDesk struct {
 	intake.Gate
 	member *partition.Member
 	rows   *releaserows.Keeper
+	byPods podselect.Sampler
 }
 
 func (d *Daemon) newHistoryDesk(owner *loop.Owner) historyDesk {
-	return historyDesk{intake.Gate{Owner: owner, Receiver: d.intake}, d.partition, d.rows}
+	return historyDesk{intake.Gate{Owner: owner, Receiver: d.intake}, d.partition, d.rows, d.newPodSampler()}
 }
 
-// ShowWatch also finds a watch that its lane has forgotten, if the reference asks for that.
+// ShowWatch names the pods in the queries that it shows.
 func (d historyDesk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (watcher.WatchView, error) {
+	view, err := d.findWatch(ctx, ref)
+	return d.byPods.NamePods(view), err
+}
+
+// findWatch also finds a watch that its lane has forgotten, if the reference asks for that.
+func (d historyDesk) findWatch(ctx context.Context, ref watcher.WatchRef) (watcher.WatchView, error) {
 	view, notFound := d.Gate.ShowWatch(ctx, ref)
 	if !ref.SearchesJournal || !errors.Is(notFound, watcher.ErrNotFound) {
 		return view, notFound
