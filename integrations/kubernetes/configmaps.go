@@ -64,7 +64,7 @@ type configMapWrite struct {
 // planConfigMaps refuses a revision whose pods can't start. A ConfigMap that Bakewatch may not read doesn't stop a rollback.
 func (x *executor) planConfigMaps(ctx context.Context, w workload.Workload, target workload.Revision) (writes []configMapWrite, _ error) {
 	if x.undoesRestart(w, target) {
-		return x.planRestart(ctx, w)
+		return x.planRestart(ctx, w, x.starts().ReleaseOf(edits.Identify(w.Template())))
 	}
 	history, storeErr := x.loadHistory(ctx, w, target.Template)
 	isRequired := target.Template.ConfigMaps()

@@ -91,7 +91,8 @@ func (x *executor) liveVersionOf(ctx context.Context, w workload.Workload) (stri
 		}
 		live = w.TemplateAfterAbort(revisions)
 	}
-	if live == nil && state != workload.RolloutFailed {
+	isUnderWay := state != workload.RolloutFailed || w.IsAborted()
+	if live == nil && isUnderWay {
 		return "", fmt.Errorf("%w: %s: %w", actions.ErrLiveVersionUnknowable, w, release.ProgressError{Text: progress})
 	}
 	if live == nil {

@@ -10,21 +10,30 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/release"
 )
+
+var errIsAnalyzing error = release.ProgressError{Text: "waiting for Flagger to end its analysis"}
 
 // canaryRollback is one step for the target of a Canary. It restores the target's template, so that Flagger can't promote
 // the bad one, and then the primary's, so that users needn't wait for another analysis.
 type canaryRollback struct {
 	*executor
 	*flagger.Service
+	restarts edits.Starts // nil unless the bad version is a restart
 }
 
 // readCanary has no Service for other workloads.
 func (x *executor) readCanary(ctx context.Context) (canaryRollback, error) {
 	service, err := flagger.Read(ctx, x.Client, workload.ID{Kind: x.kind.Name, Namespace: x.namespace, Name: x.name})
-	return canaryRollback{x, service}, classifyReadError(err)
+	c := canaryRollback{executor: x, Service: service}
+	if err == nil && service != nil {
+		c.restarts = c.readRestarts(ctx)
+	}
+	return c, classifyReadError(err)
 }
 
 // checkCanRollOut looks at the primary of a Canary's target, which itself is mostly scaled to zero.
@@ -47,6 +56,8 @@ func (c canaryRollback) namePrimary() (string, error) {
 	switch {
 	case !c.isOnlyData() || flagger.WithoutData(version.Name) != flagger.WithoutData(c.subject.FromVersion):
 		return version.Name, err
+	case c.restarts != nil:
+		return c.nameRestartedPrimary()
 	case c.hasRestoredPrimary():
 		return c.subject.TargetVersion, nil
 	case c.IsPromoted() && c.hasBadData():
@@ -54,19 +65,21 @@ func (c canaryRollback) namePrimary() (string, error) {
 	case c.IsPromoted(), c.Status.Phase == "Failed" && c.hasBadData():
 		return c.subject.TargetVersion, nil
 	}
-	return "", errors.New("waiting for Flagger to end its analysis")
+	return "", errIsAnalyzing
 }
 
 // findLiveVersion says what users are still waiting for, if there is none.
 func (c canaryRollback) findLiveVersion(ctx context.Context) (string, error) {
 	targetState, _ := c.Target.Rollout()
 	switch state, progress := c.Primary.Rollout(); {
-	case state != workload.RolloutComplete:
+	case state == workload.RolloutFailed:
 		return "", fmt.Errorf("%s: %s", c.Primary.GetName(), progress)
+	case state != workload.RolloutComplete:
+		return "", release.ProgressError{Text: c.Primary.GetName() + ": " + progress}
 	case c.hasStoppingPodOfOtherRevision(ctx, c.Primary):
-		return "", errors.New(podsStoppingText)
+		return "", release.ProgressError{Text: podsStoppingText}
 	case targetState != workload.RolloutScaledToZero && (!c.HasOneTemplate() || c.Target.HasOutdatedPods()):
-		return "", errors.New("the canary still has pods of another revision")
+		return "", release.ProgressError{Text: "the canary still has pods of another revision"}
 	}
 	return c.namePrimary()
 }
@@ -86,7 +99,10 @@ func (c canaryRollback) takeStep(ctx context.Context, key string) error {
 		return nil
 	}
 	waiting := c.newProgressError(c.Target, cmp.Or(progress, errors.New("going back")).Error())
-	if c.isOnlyData() {
+	switch {
+	case c.restarts != nil:
+		return cmp.Or(c.undoRestart(ctx), waiting)
+	case c.isOnlyData():
 		return cmp.Or(c.undoData(ctx), waiting)
 	}
 	version, err := c.versionOf(c.Target, c.Target.Template())

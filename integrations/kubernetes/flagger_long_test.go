@@ -5,6 +5,7 @@ package kubernetes
 import (
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/release"
 )
 
 func (w *testWorkload) setCanary(phase, secretHash string) {
@@ -54,6 +56,9 @@ func TestCanaryIsRolledBackBeforeAndAfterPromotion(t *testing.T) {
 	w := newCanaryTarget(t)
 	w.deploy("2.0", usesSettings)
 	w.setCanary("Progressing", "a")
+	if _, err := w.newExecutor().LiveVersion(t.Context()); !errors.As(err, new(release.ProgressError)) {
+		t.Errorf("an analysis would log a warning: %v", err)
+	}
 	w.expectRollback(actions.ResultDone, "", "1.0")
 	w.deploy("3.0", usesSettings)
 	w.promoteCanary("3.0")

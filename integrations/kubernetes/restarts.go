@@ -25,16 +25,23 @@ const startsTimeout = time.Second
 
 // loadStarts keeps those that it has read before if the store doesn't answer.
 func (x *executor) loadStarts(ctx context.Context, w workload.Workload) {
+	if starts := x.readStarts(ctx, w); starts != nil {
+		x.loadedStarts.Store(&starts)
+	}
+}
+
+// readStarts returns nil if the store has none, or doesn't answer.
+func (x *executor) readStarts(ctx context.Context, w workload.Workload) (starts edits.Starts) {
 	if x.copies == nil {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, startsTimeout)
 	defer cancel()
 	stored, _, err := x.copies.Get(ctx, edits.StartsKey(w.GetUID()))
-	var starts edits.Starts
-	if err == nil && json.Unmarshal(stored, &starts) == nil {
-		x.loadedStarts.Store(&starts)
+	if err != nil || json.Unmarshal(stored, &starts) != nil {
+		return nil
 	}
+	return starts
 }
 
 func (x *executor) starts() edits.Starts {
@@ -122,12 +129,12 @@ func (x *executor) findPast(history undo.History, name string, target, bad workl
 }
 
 // planRestart returns the writes that undo the edits of a restart. Without them, a rollback would only restart the pods again.
-func (x *executor) planRestart(ctx context.Context, w workload.Workload) (writes []configMapWrite, _ error) {
+func (x *executor) planRestart(ctx context.Context, w workload.Workload, restart edits.Release) (writes []configMapWrite, _ error) {
 	history, err := x.loadHistory(ctx, w, w.Template())
 	if err != nil {
 		return nil, err
 	}
-	for _, e := range x.starts().ReleaseOf(edits.Identify(w.Template())).Edits {
+	for _, e := range restart.Edits {
 		live, err := getConfigMap(ctx, x.configMaps(), e.Name)
 		hash := ""
 		switch {
@@ -184,6 +191,19 @@ func (x *executor) listEditsLeft(ctx context.Context, w workload.Workload, bad w
 	return names
 }
 
+// describeEdits is for a restart that has no revision of its own.
+func (x *executor) describeEdits(ctx context.Context, restart edits.Release) (notes []string) {
+	for _, e := range restart.Edits {
+		live, err := getConfigMap(ctx, x.configMaps(), e.Name)
+		if err != nil {
+			notes = append(notes, fmt.Sprintf("Check the ConfigMap %s/%s. Bakewatch can't read it: %v.", x.namespace, e.Name, err))
+			continue
+		}
+		notes = append(notes, x.describeEdit(e, live.Hash()))
+	}
+	return notes
+}
+
 // describeEdit is for a ConfigMap that a restart has applied. It names keys, never values.
 func (x *executor) describeEdit(e edits.Edit, hash string) string {
 	subject := fmt.Sprintf("The ConfigMap %s/%s", x.namespace, e.Name)
@@ -195,5 +215,5 @@ func (x *executor) describeEdit(e edits.Edit, hash string) string {
 	case x.refusals[e.Name] != "":
 		return fmt.Sprintf("%s isn't restored, because %s. Revert the edit, and restart the pods.", subject, x.refusals[e.Name])
 	}
-	return subject + " has the edit again. Revert it at its source, and restart the pods."
+	return subject + " has the edit. Revert it at its source, and restart the pods."
 }

@@ -29,6 +29,8 @@ type restartedWorkload struct {
 	isWatched atomic.Bool
 	started   chan rules.Deployment
 	last      atomic.Pointer[rules.Deployment]
+	followed  atomic.Pointer[rollouts.Followed]
+	records   recordStore
 	restarts  int
 }
 
@@ -38,26 +40,43 @@ func (w *restartedWorkload) IsWatched(context.Context, rules.LaneID) (bool, erro
 	return w.isWatched.Load(), nil
 }
 
-type forgetfulStore struct{}
+type recordStore struct{ values sync.Map }
 
-func (forgetfulStore) LoadAll(context.Context) (map[string][]byte, error) { return nil, nil }
-func (forgetfulStore) Put(context.Context, string, []byte) error          { return nil }
+func (*recordStore) LoadAll(context.Context) (map[string][]byte, error) { return nil, nil }
+
+func (s *recordStore) Put(_ context.Context, key string, value []byte) error {
+	s.values.Store(key, value)
+	return nil
+}
+
+// attempt is what the gate sees.
+func (w *restartedWorkload) attempt() rollouts.Attempt {
+	attempt, err := rollouts.ReadAttempt(w.Context(), w.admin.Client, w.followed.Load().Lane, func(_ context.Context, key string) ([]byte, error) {
+		stored, _ := w.records.values.Load(key)
+		value, _ := stored.([]byte)
+		return value, nil
+	})
+	w.must(err)
+	return attempt
+}
 
 // newRestartedWorkload runs 1.0 with pool: large. The fields are added to that ConfigMap.
 func newRestartedWorkload(t *testing.T, fields string) *restartedWorkload {
-	w := &restartedWorkload{testWorkload: newTestWorkload(t, workload.Deployment), started: make(chan rules.Deployment, 10)}
+	w := newTestWorkload(t, workload.Deployment)
 	w.keepConfigMaps()
-	w.memoryStore = w.copies.(*memoryStore)
-	w.apply(configMapResource, "ConfigMap", "settings", "data: {pool: large}\n"+fields)
-	w.deploy("1.0", usesSettings)
-	w.waitForCopies()
-	isListed := make(chan struct{})
+	w.deployWithSettings("1.0", "data: {pool: large}\n"+fields)
+	return followRestarts(w)
+}
+
+// followRestarts returns once the follower has a record of the workload.
+func followRestarts(of *testWorkload) *restartedWorkload {
+	w := &restartedWorkload{testWorkload: of, memoryStore: of.copies.(*memoryStore), started: make(chan rules.Deployment, 10)}
 	var running sync.WaitGroup
 	running.Go(func() {
 		rollouts.Follow(w.Context(), rollouts.Config{
-			Source: &eventsource.Source{Namespaces: []string{w.admin.namespace}}, Client: w.admin.Client, Store: forgetfulStore{}, Edits: w,
+			Source: &eventsource.Source{Namespaces: []string{w.admin.namespace}}, Client: w.admin.Client, Store: &w.records, Edits: w,
 			Plans: []rollouts.Plan{{Plan: &rules.Plan{Service: "checkout"}}}, ResolveAliases: func(d rules.Deployment) rules.Deployment { return d },
-			SetProblemCount: func(int) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler), OnListed: func() { close(isListed) },
+			SetProblemCount: func(int) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler), OnFollowed: func(f rollouts.Followed) { w.followed.Store(&f) },
 			Announce: func(_ context.Context, d rules.Deployment) error {
 				w.last.Store(&d)
 				if d.Step == rules.DeploymentStarted {
@@ -68,7 +87,7 @@ func newRestartedWorkload(t *testing.T, fields string) *restartedWorkload {
 		})
 	})
 	w.Cleanup(running.Wait)
-	<-isListed
+	w.waitUntil(func() bool { return w.followed.Load() != nil })
 	return w
 }
 

@@ -74,8 +74,13 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 	if err := x.checkStartsAreKnown(); err != nil {
 		return err
 	}
-	if x.awaitsReloader(w) {
+	switch {
+	case x.awaitsReloader(w):
 		return x.newProgressError(w, "its pods were restarted again")
+	case w.IsAborted() && isRestartedByRollback(w):
+		return x.newProgressError(w, restartingText)
+	case w.IsAborted() && x.isAboutRestartOfStable(w):
+		return x.undoRestartOfStable(ctx, w)
 	}
 	holder, err := x.getTemplateHolder(ctx, w)
 	if err != nil {
@@ -115,7 +120,10 @@ func (x *executor) leaveBadVersion(ctx context.Context, w, holder workload.Workl
 	switch {
 	case err != nil:
 	case w.IsStable(target) && w.IsAborted():
-		return cmp.Or(x.explainAbort(ctx, w), x.checkTargetIsLive(ctx, w))
+		if err := x.explainAbort(ctx, w); err != nil {
+			return err
+		}
+		return cmp.Or(x.restartIfEditHasSpread(ctx, w), x.checkTargetIsLive(ctx, w))
 	case w.IsStable(target):
 		err = x.patchArgoStatus(ctx, w, map[string]any{"abort": true, "promoteFull": nil}) // a full promotion would clear the abort
 		x.hasAborted = err == nil

@@ -36,6 +36,14 @@ func (a *announcer) updateLane(ctx context.Context, lane rules.LaneID) error {
 		}
 		r.PlanChange = r.PlanChange.after(s, r.Workload != s.id(), a.Now())
 	}
+	err = a.updateWorkloadLane(ctx, r, s)
+	if errors.Is(err, errOutdated) { // the next snapshot is on its way
+		return nil
+	}
+	return err
+}
+
+func (a *announcer) updateWorkloadLane(ctx context.Context, r record, s *snapshot) error {
 	if s.argo != nil {
 		return a.updateArgoLane(ctx, r, s)
 	}
@@ -49,10 +57,7 @@ func (a *announcer) updateRollingLane(ctx context.Context, r record, s *snapshot
 	if r.Workload != s.id() && !a.isNewlyCreated(s) || r.predatesNameOf(s) {
 		r = r.withExistingWorkload(s)
 	}
-	r, err = a.followEdits(ctx, r, s)
-	if errors.Is(err, errOutdated) {
-		return nil
-	}
+	r.Starts, err = a.followEdits(ctx, r.Starts, s)
 	if err != nil {
 		return err
 	}
@@ -133,7 +138,7 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		}
 		r.LastAttempt = nil
 		if event == nil {
-			r.LastAttempt = new(storedAttempt(r.attempt(s)))
+			r.LastAttempt = new(storedAttempt(r.attempt(s, a.Now())))
 		}
 		if err := a.storeRecordIfChanged(ctx, s.lane, r); err != nil || event == nil {
 			return r, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -15,25 +16,32 @@ type argoState struct {
 	argo.Progress
 	strategy    rules.DeploymentStrategy
 	workloadRef workload.ID
+	restart     argo.Restart
+	// stableTemplate is set if the snapshot stands for the stable revision of an aborted Rollout.
+	stableTemplate workload.Template
 }
 
 func readArgoState(w workload.Workload) *argoState {
 	if w.Kind != workload.ArgoRollout {
 		return nil
 	}
-	return &argoState{argo.ReadProgress(w), argo.Strategy(w), argo.WorkloadRef(w)}
+	return &argoState{Progress: argo.ReadProgress(w), strategy: argo.Strategy(w), workloadRef: argo.WorkloadRef(w), restart: argo.ReadRestart(w)}
 }
 
 // argoRecord is the progress as it was seen last.
 type argoRecord struct {
 	argo.Progress
-	Configuration  string `json:"configuration,omitempty"`
-	AnnouncedStage string `json:"announced_stage,omitempty"`
+	Configuration  string  `json:"configuration,omitempty"`
+	RestartedAt    *string `json:"restarted_at,omitempty"` // the template's mark; nil: unknown
+	AnnouncedStage string  `json:"announced_stage,omitempty"`
 }
 
 // isStale reports whether the status is about another template. Argo also confirms a generation when it only writes a condition.
 func (r argoRecord) isStale(s *snapshot) bool {
-	return s.argo.Hash == "" || s.argo.Hash == r.Hash && s.version.Configuration != r.Configuration
+	hasOtherMark := r.RestartedAt != nil && *r.RestartedAt != s.template.RestartedAt
+	hasOtherTemplate := hasOtherMark || s.version.Configuration != r.Configuration
+	isBehind := hasOtherTemplate && s.argo.Hash == r.Hash
+	return s.argo.Hash == "" || isBehind
 }
 
 // nextArgoEvent adds aborts, retries and stages to the events that all workloads have.
@@ -44,6 +52,7 @@ func (r record) nextArgoEvent(s *snapshot, now time.Time) (d *rules.Deployment, 
 	case !r.Argo.isStale(s):
 		d, r = r.followArgoStatus(s, now)
 		r.Argo.Progress, r.Argo.Configuration = s.argo.Progress, s.version.Configuration
+		r.Argo.RestartedAt = new(s.template.RestartedAt)
 	}
 	if d == nil {
 		return nil, r
@@ -55,7 +64,7 @@ func (r record) nextArgoEvent(s *snapshot, now time.Time) (d *rules.Deployment, 
 }
 
 func (r record) followArgoStatus(s *snapshot, now time.Time) (d *rules.Deployment, _ record) {
-	name, _ := r.FirstConfigurations.Name(s.version)
+	name, _ := r.nameRelease(s.version, s.template)
 	isSame, isUnderWay := name == r.Version, r.Phase == phaseStarted || r.Phase == phaseFailed
 	switch {
 	case isUnderWay && r.Version != r.LastLiveVersion && (s.argo.IsAborted || isSame && s.argo.StartedOverSince(r.Argo.Progress)):
@@ -101,7 +110,11 @@ func (a *announcer) updateArgoLane(ctx context.Context, r record, s *snapshot) (
 		}
 		r.LastLiveVersion = r.Version
 	}
-	if _, err := a.announceChanges(ctx, r, s); err != nil {
+	r, running, err := a.followArgoEdits(ctx, r, s)
+	if err != nil {
+		return err
+	}
+	if _, err := a.announceChanges(ctx, r, a.withRestartInPlace(ctx, r, running)); err != nil {
 		return err
 	}
 	return s.versionErr
@@ -117,7 +130,7 @@ func (a *announcer) findNewStable(ctx context.Context, r record, s *snapshot) (*
 		if version, err := w.VersionOf(revisions[i].Template, s.container); err == nil {
 			return &snapshot{
 				TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version,
-				substance: revisions[i].Template.HashSubstance(), changedAt: revisions[i].GetCreationTimestamp().UTC(),
+				template: edits.Identify(revisions[i].Template), substance: revisions[i].Template.HashSubstance(), changedAt: revisions[i].GetCreationTimestamp().UTC(),
 			}, nil
 		}
 	}

@@ -61,7 +61,7 @@ func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneI
 	} else if s == nil {
 		return Attempt{}, nil
 	}
-	return r.attempt(s), nil
+	return r.attempt(s, time.Now()), nil
 }
 
 func (r record) recallAttempt() Attempt {
@@ -71,22 +71,26 @@ func (r record) recallAttempt() Attempt {
 	return Attempt(*r.LastAttempt)
 }
 
-func (r record) attempt(s *snapshot) Attempt {
+func (r record) attempt(s *snapshot, now time.Time) Attempt {
 	if (s.versionErr != nil || s.version.IsUnnamed) && r.Version == "" { // only other sources can name its versions
 		return Attempt{}
 	}
 	if s.canary != nil {
-		return r.canaryAttempt(s)
+		return r.canaryAttempt(s, now)
 	}
-	if s.argo == nil {
-		return Attempt{Workload: s.id(), IsPending: r.startsNewVersion(s)}
+	mayApplyEdit := s.findNextStart(r.Starts, now) != nil
+	switch {
+	case s.argo == nil:
+		return Attempt{Workload: s.id(), IsPending: mayApplyEdit || r.startsNewVersion(s)}
+	case r.followsStable(s):
+		return Attempt{Workload: s.id()}
 	}
 	event, _ := r.nextEvent(s, r.LastEventAt)
-	name, _ := r.FirstConfigurations.Name(s.version)
+	name, _ := r.nameRelease(s.version, s.template)
 	return Attempt{
-		Workload: s.id(), IsPending: event != nil || name != r.Version || r.Argo.isStale(s),
+		Workload: s.id(), IsPending: mayApplyEdit || event != nil || name != r.Version || r.Argo.isStale(s),
 		Version: name, Revision: s.argo.Hash, StartedAt: r.AttemptedAt,
-		IsRestart: s.argo.AwaitsPromotion() && r.Phase != phaseStarted && name == r.LastLiveVersion && s.argo.StableHash == r.Argo.StableHash,
+		IsRestart: s.argo.AwaitsPromotion() && name == r.LastLiveVersion && s.argo.StableHash == r.Argo.StableHash,
 	}
 }
 

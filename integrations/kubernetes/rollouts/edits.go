@@ -38,52 +38,72 @@ func (r record) nameRelease(version workload.Version, t edits.Template) (string,
 	return name, firstConfigurations
 }
 
-// followEdits adds a new template to the record's starts. A restart during a watch is left to that watch, which a new one would
-// make weaker: it would take the watched version's trouble for usual.
-func (a *announcer) followEdits(ctx context.Context, r record, s *snapshot) (record, error) {
-	isOfInterest := s.hasConfigMaps || len(r.Starts) > 0
-	if a.Edits == nil || !isOfInterest || s.whyNotRunning() != "" {
-		return r, nil
+// followEdits adds what is new to the starts. A restart during a watch is left to that watch, which a new one would make
+// weaker: it would take the watched version's trouble for usual.
+func (a *announcer) followEdits(ctx context.Context, known edits.Starts, s *snapshot) (starts edits.Starts, err error) {
+	isOfInterest := s.hasConfigMaps || len(known) > 0
+	if a.Edits == nil || !isOfInterest || !s.startsPods() {
+		return known, nil
 	}
-	known := r.Starts
-	switch {
-	case len(r.Starts) == 0:
-		r.Starts = r.Starts.With(s.template, a.Now(), edits.Applied{}, false)
-	case !r.Starts.EndsWith(s.template):
-		starts, err := a.addStart(ctx, r.Starts, s)
+	starts = known
+	if len(starts) == 0 {
+		starts = starts.With(edits.Start{Template: s.template, At: a.Now()}, edits.Applied{}, false)
+	}
+	for next := s.findNextStart(starts, a.Now()); next != nil; next = s.findNextStart(starts, a.Now()) {
+		starts, err = a.addStart(ctx, starts, *next, s)
 		if err != nil {
-			return r, err
+			return nil, err
 		}
-		r.Starts = starts
 	}
-	if r.Starts.Last().Waiting != nil {
+	if starts.Last().Waiting != nil {
 		isWatched, err := a.Edits.IsWatched(ctx, s.lane)
 		switch {
 		case err != nil:
-			return r, err
+			return nil, err
 		case isWatched:
 			a.changedLanes.AddAfter(s.lane, waitInterval)
 		default:
-			r.Starts = r.Starts.EndWait()
+			starts = starts.EndWait()
 		}
 	}
-	return r, a.shareStarts(ctx, s, known, r.Starts)
+	return starts, a.shareStarts(ctx, s, known, starts)
+}
+
+// startsPods is false if new pods, if any, wouldn't have the template.
+func (s *snapshot) startsPods() bool {
+	isAborted := s.argo != nil && s.argo.IsAborted
+	return !isAborted && s.whyNotRunning() == ""
+}
+
+// findNextStart returns nil if the starts have all that the snapshot shows, or if none are kept.
+func (s *snapshot) findNextStart(starts edits.Starts, now time.Time) *edits.Start {
+	next := &edits.Start{Template: s.template, At: now}
+	lastAt := starts.Last().At
+	switch {
+	case len(starts) == 0, !s.startsPods():
+	case !starts.EndsWith(s.template):
+		if s.changedAt.After(lastAt) && s.changedAt.Before(now) {
+			next.At = s.changedAt
+		}
+		return next
+	case s.argo != nil && s.argo.restart.IsDue(lastAt, now):
+		next.EvictsBefore = s.argo.restart.At
+		next.At = later(next.EvictsBefore, s.argo.restart.WrittenAt)
+		return next
+	}
+	return nil
 }
 
 // addStart fails only for a restart. Any other template is a release in any case, which must not wait.
-func (a *announcer) addStart(ctx context.Context, starts edits.Starts, s *snapshot) (edits.Starts, error) {
+func (a *announcer) addStart(ctx context.Context, starts edits.Starts, next edits.Start, s *snapshot) (edits.Starts, error) {
 	restartsCount, mayRestore := a.Edits.ReadPlan(s.lane)
-	at := a.Now()
-	if s.changedAt.After(starts.Last().At) && s.changedAt.Before(at) {
-		at = s.changedAt
-	}
 	isDecisive := restartsCount && starts.MayBeRestart(s.template)
 	if !isDecisive {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, historyTimeout)
 		defer cancel()
 	}
-	applied, err := a.readEdits(ctx, starts, s, at)
+	applied, err := a.readEdits(ctx, starts, next, s)
 	if err != nil && isDecisive && !apierrors.IsForbidden(err) {
 		return nil, err
 	}
@@ -98,22 +118,29 @@ func (a *announcer) addStart(ctx context.Context, starts edits.Starts, s *snapsh
 			applied.Edits[i].Obstacle = cmp.Or(applied.Edits[i].Obstacle, "the plan's rollback doesn't restore ConfigMaps")
 		}
 	}
-	return starts.With(s.template, at, applied, restartsCount), nil
+	return starts.With(next, applied, restartsCount), nil
 }
 
-func (a *announcer) readEdits(ctx context.Context, starts edits.Starts, s *snapshot, at time.Time) (edits.Applied, error) {
-	w, err := a.readWorkload(ctx, s)
-	if err != nil {
-		return edits.Applied{}, err
-	}
-	if edits.Identify(w.Template()) != s.template { // the next snapshot is on its way
-		return edits.Applied{}, errOutdated
-	}
+func (a *announcer) readEdits(ctx context.Context, starts edits.Starts, next edits.Start, s *snapshot) (edits.Applied, error) {
 	history, _, err := a.Edits.Get(ctx, string(s.UID))
 	if err != nil {
 		return edits.Applied{}, err
 	}
-	return edits.Read(ctx, a.Client, w, at, a.Now(), starts, history)
+	reader := edits.Reader{Client: a.Client, Starts: starts, History: history, Now: a.Now()}
+	if s.canary != nil {
+		return reader.ReadCanary(ctx, s.canary.Service, next)
+	}
+	w, err := a.readWorkload(ctx, s)
+	if err != nil {
+		return edits.Applied{}, err
+	}
+	if s.argo != nil && s.argo.stableTemplate != nil {
+		w = edits.WithTemplate(w, s.argo.stableTemplate)
+	}
+	if edits.Identify(w.Template()) != s.template {
+		return edits.Applied{}, errOutdated
+	}
+	return reader.Read(ctx, w, next)
 }
 
 // shareStarts lets the executor tell the releases of one template apart. It comes before their announcement.
@@ -126,7 +153,11 @@ func (a *announcer) shareStarts(ctx context.Context, s *snapshot, known, starts 
 	if err != nil {
 		return err
 	}
-	if err := a.Edits.Put(ctx, edits.StartsKey(s.UID), text, startsLifetime); err != nil {
+	owner := s.UID
+	if s.canary != nil { // they name no template of the target
+		owner = s.canary.primary.UID
+	}
+	if err := a.Edits.Put(ctx, edits.StartsKey(owner), text, startsLifetime); err != nil {
 		return err
 	}
 	a.sharedAt[s.lane] = a.Now()
@@ -136,16 +167,19 @@ func (a *announcer) shareStarts(ctx context.Context, s *snapshot, known, starts 
 
 // listDifferences compares the record's new version with the one that it replaces. What can't be read is left out.
 func (a *announcer) listDifferences(ctx context.Context, r record, s *snapshot) []string {
-	if s.canary != nil || r.PreviousVersion == "" {
+	if r.PreviousVersion == "" {
 		return nil
 	}
-	applied := r.Starts.ReleaseOf(s.template).Edits
+	applied := r.findRelease(s).Edits
+	if s.canary != nil {
+		return a.listDifferencesOfCanary(ctx, r, s.canary, applied)
+	}
 	w, revisions, err := a.readRevisions(ctx, s)
 	if err != nil || w.Template().Hash() != s.version.Configuration {
 		return edits.ListDifferences(nil, nil, applied)
 	}
 	i := slices.IndexFunc(revisions, func(old workload.Revision) bool {
-		return r.nameTemplate(edits.Identify(old.Template)) == r.PreviousVersion
+		return r.recallName(r.Starts.ReleaseOf(edits.Identify(old.Template))) == r.PreviousVersion
 	})
 	if i < 0 {
 		return edits.ListDifferences(nil, nil, applied)
@@ -155,7 +189,7 @@ func (a *announcer) listDifferences(ctx context.Context, r record, s *snapshot) 
 
 // repeatIfEditedSince returns the last event again if a restart has added to what its version changes, and otherwise nil.
 func (r record) repeatIfEditedSince() (*rules.Deployment, record) {
-	waiting := r.Starts.Last().Waiting
+	waiting := cmp.Or(r.Starts.Last().Waiting, r.Canary.Starts.Last().Waiting)
 	if waiting == nil || r.Unmarked == nil || r.Unmarked.Version != r.Version {
 		return nil, r
 	}
@@ -170,12 +204,21 @@ func (r record) repeatIfEditedSince() (*rules.Deployment, record) {
 	return event, r
 }
 
+// findRelease returns that of the record's version.
+func (r record) findRelease(s *snapshot) edits.Release {
+	if s.canary == nil {
+		return r.Starts.ReleaseOf(s.template)
+	}
+	release, _ := r.Canary.Starts.FindCanary(r.Version)
+	return release
+}
+
 // describeContent adds what the version changes to an event of its rollout.
 func (r record) describeContent(event *rules.Deployment, s *snapshot) {
-	if event.Step != rules.DeploymentStarted && event.Step != rules.DeploymentFinished {
+	if event.Step == rules.DeploymentCancelled {
 		return
 	}
-	release := r.Starts.ReleaseOf(s.template)
+	release := r.findRelease(s)
 	event.Differences = r.Differences
 	event.RollbackDoubt = release.DescribeDoubt(s.id())
 	event.IsAdjustment = event.IsAdjustment && !release.IsRestart

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"time"
 
 	"k8s.io/client-go/dynamic"
 
@@ -14,7 +15,7 @@ import (
 
 // canaryState is what the snapshot of a Canary's target has of the rest of its service.
 type canaryState struct {
-	flagger.Canary
+	*flagger.Service
 	primary *snapshot
 	origin  workload.Version // the primary's, as the target had it
 }
@@ -35,6 +36,14 @@ func (a *announcer) updateCanaryLane(ctx context.Context, r record, s *snapshot)
 	if s, err = readCanarySnapshot(ctx, a.Client, s.id(), s.laneMatch); s == nil {
 		return false, err
 	}
+	r.Canary.Starts, err = a.followEdits(ctx, r.Canary.Starts, r.findNewestPods(s))
+	if err != nil {
+		return true, err
+	}
+	isOfPrimary := !s.canary.IsAnalyzing() && s.canary.primary.template.RestartedAt != s.template.RestartedAt
+	if isOfPrimary && r.Canary.Starts.Last().Release.IsRestart {
+		s.deployedBy = s.canary.primary.deployedBy
+	}
 	if _, err = a.announceChanges(ctx, r, s); err != nil {
 		return true, err
 	}
@@ -47,7 +56,7 @@ func readCanarySnapshot(ctx context.Context, client dynamic.Interface, id worklo
 	if err != nil || service == nil {
 		return nil, err
 	}
-	s, c := newSnapshot(service.Target, match), &canaryState{Canary: service.Canary, primary: newSnapshot(service.Primary, match)}
+	s, c := newSnapshot(service.Target, match), &canaryState{Service: service, primary: newSnapshot(service.Primary, match)}
 	c.origin, _ = service.Target.VersionOf(service.Origin, match.container)
 	isTakenOver := c.Status.Phase != "" && (c.Status.Phase != initializing || s.state == workload.RolloutScaledToZero)
 	if c.primary.versionErr != nil && s.versionErr != nil || c.origin.Name == "" || !isTakenOver {
@@ -60,17 +69,18 @@ func readCanarySnapshot(ctx context.Context, client dynamic.Interface, id worklo
 
 const initializing = "Initializing"
 
-func (r record) canaryAttempt(s *snapshot) Attempt {
+func (r record) canaryAttempt(s *snapshot, now time.Time) Attempt {
 	c := s.canary
 	event, next := r.nextEvent(s, r.LastEventAt)
 	isWithdrawn := next.Canary.isWithdrawn(s)
+	isUnannounced := event != nil || r.findNewestPods(s).findNextStart(r.Canary.Starts, now) != nil
 	return Attempt{
 		Workload: s.id(), Version: next.Version, StartedAt: next.AttemptedAt,
 		Revision:  path.Join("flagger", s.Namespace, c.Metadata.Name, c.Checksum()),
-		IsPending: event != nil || r.Canary.Revisions == nil || c.IsAnalyzing() && !isWithdrawn && !next.Canary.isOnTrial(s),
+		IsPending: isUnannounced || r.Canary.Revisions == nil || c.IsAnalyzing() && !isWithdrawn && !next.Canary.isOnTrial(s),
 		Canary: CanaryAttempt{
 			IsFollowed: true, IsWithdrawn: isWithdrawn,
-			IsStable:  next.Canary.isOnTrial(s) && next.Canary.Name == next.LastLiveVersion,
+			IsStable:  next.Canary.isOnTrial(s) && next.Canary.nameCandidate(s) == next.LastLiveVersion,
 			IsWaiting: next.hasCandidate() && next.Canary.Stage == "",
 		},
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
@@ -23,6 +24,8 @@ type canaryRecord struct {
 	FirstData   workload.FirstConfigurations `json:"first_data,omitempty"`
 	// Revisions names the templates of both workloads, newest first. Each promotion gives the primary a new one.
 	Revisions []workload.Version `json:"revisions,omitempty"`
+	// Starts are only kept if Flagger doesn't track a ConfigMap. The names above lack the edits of that.
+	Starts edits.Starts `json:"starts,omitempty"`
 }
 
 const maxCanaryRevisions = 40
@@ -52,9 +55,10 @@ func (r record) hasCandidate() bool { return r.Phase == phaseStarted && r.Versio
 func (r record) nameWithData(template workload.Version, data string) (name string, _ record) {
 	name, r.FirstConfigurations = r.FirstConfigurations.Name(template)
 	first, firstData := r.Canary.FirstData.Name(workload.Version{Name: name, Configuration: data})
+	live := r.Canary.withoutRestart(r.LastLiveVersion)
 	switch r.Canary.FirstData = firstData; {
-	case name == flagger.WithoutData(r.LastLiveVersion) && data == r.Canary.PrimaryData:
-		name = r.LastLiveVersion
+	case name == flagger.WithoutData(live) && data == r.Canary.PrimaryData:
+		name = live
 	case first != name:
 		name = flagger.WithData(name, data)
 	}
@@ -85,12 +89,13 @@ func (r record) nextCanaryEvent(s *snapshot, now time.Time) (d *rules.Deployment
 		return nil, r
 	}
 	isNew := r.Workload != s.id() || r.Canary.Revisions == nil
-	stable, r := r.namePrimary(s.canary)
+	unedited, r := r.namePrimary(s.canary)
+	stable := r.Canary.withRestart(unedited, s.canary.primary.template.RestartedAt)
 	if isNew {
 		if r.Version != stable || r.Phase == phaseStopped {
 			r.Phase = phaseUnannounced
 		}
-		r.Workload, r.Version, r.LastLiveVersion, r.Canary = s.id(), stable, stable, r.Canary.withRevision(s.canary.origin.Configuration, stable)
+		r.Workload, r.Version, r.LastLiveVersion, r.Canary = s.id(), stable, stable, r.Canary.withRevision(s.canary.origin.Configuration, unedited)
 	}
 	if d, r = r.followPromotion(s, stable, now); d == nil {
 		d, r = r.followPrimaryPods(s, now)
@@ -148,25 +153,31 @@ func (r record) followAnalysis(s *snapshot, now time.Time) (d *rules.Deployment,
 		return r.enterPhase(phaseAborted, s, now)
 	}
 	if c.IsAnalyzing() && !r.Canary.isCurrent(s) && s.versionErr == nil {
-		var name string
-		name, r = r.nameWithData(s.version, c.Data())
-		r.Canary = r.Canary.withRevision(s.version.Configuration, name)
-		r.Canary.Analysis, r.Canary.Name, r.Canary.Template, r.Canary.Data = c.analysis(), name, s.version.Configuration, c.Data()
+		r = r.withAnalysis(s)
 	}
 	switch stage, weight := c.Stage(); {
-	case !r.Canary.isOnTrial(s), r.Canary.Name == r.LastLiveVersion:
+	case !r.Canary.isOnTrial(s), r.Canary.nameCandidate(s) == r.LastLiveVersion:
 	case !r.hasCandidate():
 		since := now
 		if stage != "" {
 			since = later(c.StartedAt(), s.changedAt)
 		}
-		d, r = r.startCanary(s, r.Canary.Name, since, now)
+		d, r = r.startCanary(s, r.Canary.nameCandidate(s), since, now)
 		d.ShouldWatchAgain = true // Flagger waits for a verdict, even if the lane takes the version for live
 	case stage != "" && r.Canary.Stage == "", weight > r.Canary.Weight:
 		d, r = r.enterPhase(phaseStarted, s, now)
 		d.Step, d.StageName, r.Canary.Stage, r.Canary.Weight = rules.DeploymentStageReached, stage, stage, weight
 	}
 	return d, r
+}
+
+// withAnalysis names the analysis that has begun.
+func (r record) withAnalysis(s *snapshot) record {
+	c := s.canary
+	name, r := r.nameWithData(s.version, c.Data())
+	r.Canary = r.Canary.withRevision(s.version.Configuration, name)
+	r.Canary.Analysis, r.Canary.Name, r.Canary.Template, r.Canary.Data = c.analysis(), name, s.version.Configuration, c.Data()
+	return r
 }
 
 func (r record) startCanary(s *snapshot, name string, since, now time.Time) (*rules.Deployment, record) {

@@ -40,17 +40,20 @@ func (a *announcer) reportFollowed(r record, s *snapshot) {
 	}
 	f.Image, f.FormerLanes = s.version.Image, r.FormerLanes
 	if s.canary != nil {
-		f.PodOwners, f.NameRevision = append(f.PodOwners, primaryOf(s.id())), r.Canary.nameRevision
+		f.PodOwners, f.NameRevision = append(f.PodOwners, primaryOf(s.id())), r.Canary.nameRestartedRevision
 	}
 	a.OnFollowed(f)
 }
 
 func (r record) nameRevision(revision workload.RevisionID) string {
-	return r.nameTemplate(edits.IdentifyRevision(revision))
+	t := edits.IdentifyRevision(revision)
+	if revision.PodCreatedAt.IsZero() {
+		return r.recallName(r.Starts.ReleaseOf(t))
+	}
+	return r.recallName(r.Starts.ReleaseOfPod(t, revision.PodCreatedAt))
 }
 
-func (r record) nameTemplate(t edits.Template) string {
-	release := r.Starts.ReleaseOf(t)
+func (r record) recallName(release edits.Release) string {
 	name := r.nameConfiguration(release.Configuration)
 	if name == "" || release.Data == "" {
 		return name

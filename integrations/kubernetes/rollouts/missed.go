@@ -7,6 +7,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -57,8 +58,17 @@ func (a *announcer) readRevisions(ctx context.Context, s *snapshot) (w workload.
 	return w, w.Revisions(list.Items), nil
 }
 
+// readWorkload gives a Rollout the template of its workloadRef, with what tells who has written that.
 func (a *announcer) readWorkload(ctx context.Context, s *snapshot) (w workload.Workload, err error) {
 	w.Kind = followedKinds[slices.IndexFunc(followedKinds, func(k workload.Kind) bool { return k.Name == s.Kind })]
 	w.Unstructured, err = a.Client.Resource(w.Kind.Resource).Namespace(s.Namespace).Get(ctx, s.Name, metav1.GetOptions{})
+	if err != nil {
+		return w, err
+	}
+	holder, err := argo.Resolve(ctx, a.Client, w)
+	if err == nil && holder != w.Unstructured {
+		w.SetManagedFields(holder.GetManagedFields())
+		w.SetAnnotations(holder.GetAnnotations())
+	}
 	return w, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -59,12 +60,14 @@ type RevisionID struct {
 	Name          string
 	Configuration string // as in Version
 	RestartedAt   string // the mark of `kubectl rollout restart`
+	// PodCreatedAt narrows it to one pod. Argo Rollouts restarts within a revision, so its pods may be of two versions.
+	PodCreatedAt time.Time
 }
 
 // IdentifyRevision reads a ReplicaSet or a ControllerRevision, and may change it.
 func IdentifyRevision(object *unstructured.Unstructured) RevisionID {
 	t := readRevision(object).Template
-	return RevisionID{ControllerOf(object), object.GetName(), t.hash(), t.metadata("annotations", "kubectl.kubernetes.io/restartedAt")}
+	return RevisionID{Owner: ControllerOf(object), Name: object.GetName(), Configuration: t.hash(), RestartedAt: t.metadata("annotations", "kubectl.kubernetes.io/restartedAt")}
 }
 
 // ControllerOf returns the zero ID for an object without a controller.

@@ -22,14 +22,20 @@ func WorkloadRef(w workload.Workload) workload.ID {
 
 // ResolveTemplate copies the template of the workloadRef into w, as Argo's controller does. Other workloads stay as they are.
 func ResolveTemplate(ctx context.Context, client dynamic.Interface, w workload.Workload) error {
+	_, err := Resolve(ctx, client, w)
+	return err
+}
+
+// Resolve is ResolveTemplate, and also returns the object that holds the template.
+func Resolve(ctx context.Context, client dynamic.Interface, w workload.Workload) (*unstructured.Unstructured, error) {
 	ref := WorkloadRef(w)
 	if ref.Name == "" {
-		return nil
+		return w.Unstructured, nil
 	}
 	group, _ := schema.ParseGroupVersion(text(w, "spec", "workloadRef", "apiVersion")) // nonsense isn't found
 	object, err := client.Resource(group.WithResource(strings.ToLower(ref.Kind)+"s")).Namespace(ref.Namespace).Get(ctx, ref.Name, metav1.GetOptions{})
 	if err != nil {
-		return fmt.Errorf("reading the workloadRef of %s: %w", w, err)
+		return nil, fmt.Errorf("reading the workloadRef of %s: %w", w, err)
 	}
 	from, hasSpec := object.Object["spec"].(map[string]any)
 	if !hasSpec { // a PodTemplate
@@ -42,7 +48,7 @@ func ResolveTemplate(ctx context.Context, client dynamic.Interface, w workload.W
 	if generation := object.GetGeneration(); generation > 0 && text(w, "status", "workloadObservedGeneration") != strconv.FormatInt(generation, 10) {
 		unstructured.RemoveNestedField(w.Object, "status", "observedGeneration") // the status is about an earlier template
 	}
-	return nil
+	return object, nil
 }
 
 func text(w workload.Workload, path ...string) string {

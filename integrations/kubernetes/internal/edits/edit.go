@@ -65,15 +65,21 @@ type Rollout struct {
 	// AreStartsUnknown means that the old pods were replaced while no one looked, so that is only the earliest time.
 	AreStartsUnknown bool
 	History          undo.History // up to now
+	// Tracked are the ConfigMaps whose edits Flagger rolls out by itself.
+	Tracked []string
 }
 
 // FindEdits compares each ConfigMap with what the oldest container read. Only a restart counts an edit from before the history,
 // because a write of labels looks the same.
 func (r Rollout) FindEdits() (applied Applied) {
 	var before, after []string
+	applied.OldestStart = slices.MinFunc(r.OldStarts, time.Time.Compare)
 	for _, name := range slices.Sorted(maps.Keys(r.Template.ConfigMaps())) {
+		if slices.Contains(r.Tracked, name) {
+			continue
+		}
 		contents := r.History.Contents[name]
-		read := contents.IndexAt(slices.MinFunc(r.OldStarts, time.Time.Compare))
+		read := contents.IndexAt(applied.OldestStart)
 		last := max(read, contents.IndexAt(r.At.Add(maxLag)))
 		e := Edit{Name: name, From: unknownHash, To: contents[max(0, last)].Hash}
 		switch {

@@ -1,31 +1,49 @@
 package edits
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
-// With adds a template. If restartsCount, a restart that applies an edit is a release. That waits until EndWait.
-func (all Starts) With(t Template, at time.Time, applied Applied, restartsCount bool) Starts {
-	all = slices.Clone(all)
-	if len(applied.Edits) > 0 && len(all) > 0 && all.Last().Contents == "" {
-		all[len(all)-1].Contents = applied.Before
-	}
+// With adds a start, which needs only its template and times. If restartsCount, a restart that applies an edit is a release.
+// That waits until EndWait.
+func (all Starts) With(next Start, applied Applied, restartsCount bool) Starts {
+	all = all.withContentsRead(applied)
 	applied.IsRestart = applied.IsRestart && restartsCount
-	next := all.follow(Start{Template: t, At: at}, applied)
-	if i := slices.IndexFunc(all, func(s Start) bool { return s.isOf(t) }); i >= 0 {
-		all[i].RestartedAt = lostMark
-		if all[i].Release.isSame(next.Release) {
-			all = slices.Delete(all, i, i+1)
+	next = all.follow(next, applied)
+	var kept Starts
+	for _, s := range all {
+		switch {
+		case !s.isOf(next.Template), next.IsInPlace():
+			kept = append(kept, s)
+		case !s.Release.isSame(next.Release):
+			s.RestartedAt = lostMark
+			kept = append(kept, s)
 		}
 	}
-	return append(all[max(0, len(all)+1-maxStarts):], next)
+	return append(kept[max(0, len(kept)+1-maxStarts):], next)
+}
+
+// withContentsRead notes what the old pods run with. If all are younger than the last start, as after a drain, that may be
+// more than it began with.
+func (all Starts) withContentsRead(applied Applied) Starts {
+	last := all.Last()
+	isOutdated := last.Contents == "" || applied.OldestStart.After(last.At)
+	all = slices.Clone(all)
+	if len(applied.Edits) == 0 || !isOutdated {
+		return all
+	}
+	for i, s := range slices.Backward(all) {
+		if s.Contents != last.Contents || !s.Release.isSame(last.Release) {
+			break
+		}
+		all[i].Contents = applied.Before
+	}
+	return all
 }
 
 // follow says which release the next start belongs to.
 func (all Starts) follow(next Start, applied Applied) Start {
 	last := all.Last()
 	known, isKnown := all.findLast(func(s Start) bool { return s.isOf(next.Template) })
+	isKnown = isKnown && !next.IsInPlace()
 	isEdited := len(applied.Edits) > 0
 	hasLastContents := last.Contents != "" && last.Contents == applied.After
 	// In a rollout that is stuck, the oldest pods have the contents of an earlier start. A revert is no edit for them.
@@ -65,16 +83,22 @@ func (all Starts) followEdit(next Start, applied Applied) Start {
 		release.Data = applied.After
 	}
 	alike, hasAlike := all.findLast(func(s Start) bool { return s.Pods == next.Pods && s.Contents == applied.After && s.Waiting == nil })
-	replaced, _ := all.findLast(func(s Start) bool { return !s.Release.isSame(last.Release) })
+	replaced, hasReplaced := all.findLast(func(s Start) bool { return !s.Release.isSame(last.Release) })
 	switch {
 	case hasAlike && alike.Release.isSame(last.Release): // it reverts an edit that waits
 		next.Release = last.Release
 		return next
-	case hasAlike && alike.Release.isSame(replaced.Release):
+	case hasAlike && (applied.IsByRollback || alike.Release.isSame(replaced.Release)):
 		next.Release = alike.Release.with(applied)
+		return next
+	case applied.IsByRollback && hasReplaced: // it has kept a newer edit
+		next.Release = replaced.Release.with(applied)
 		return next
 	case hasAlike:
 		release = alike.Release
+	}
+	if release.isSame(last.Release) { // it began with these contents, but its pods have had others since
+		release = Release{Configuration: next.Configuration, Data: hashAll([]string{applied.Before, applied.After}), Since: next.At}
 	}
 	next.Release = last.Release
 	next.Waiting = new(release.with(applied))

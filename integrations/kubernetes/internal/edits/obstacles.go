@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -82,7 +83,7 @@ func FindObstacleInPlace(ctx context.Context, client dynamic.Interface, w worklo
 
 // findOtherUser looks at pods too, which stand for Jobs, and for the kinds that Bakewatch may not list.
 func findOtherUser(ctx context.Context, client dynamic.Interface, w workload.Workload, configMap string) (string, error) {
-	ownLabels, _ := labels.ConvertSelectorToLabelsMap(w.LabelSelector())
+	own := []workload.Workload{w}
 	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout, podKind} {
 		isPod := kind == podKind
 		list, err := client.Resource(kind.Resource).Namespace(w.GetNamespace()).List(ctx, metav1.ListOptions{})
@@ -95,9 +96,13 @@ func findOtherUser(ctx context.Context, client dynamic.Interface, w workload.Wor
 		}
 		for _, object := range list.Items {
 			other := workload.Workload{Kind: kind, Unstructured: &object}
+			if flagger.TargetOf(other) == w.ID() {
+				own = append(own, other)
+				continue
+			}
 			template, isOwn := other.Template(), other.ID() == w.ID() || other.ID() == argo.WorkloadRef(w)
 			if isPod {
-				template, isOwn = object.Object, ownLabels.AsSelector().Matches(labels.Set(object.GetLabels()))
+				template, isOwn = object.Object, isSelectedByAny(own, object.GetLabels())
 			}
 			if _, isUser := template.ConfigMaps()[configMap]; isUser && !isOwn {
 				return other.String(), nil
@@ -105,4 +110,11 @@ func findOtherUser(ctx context.Context, client dynamic.Interface, w workload.Wor
 		}
 	}
 	return "", nil
+}
+
+func isSelectedByAny(all []workload.Workload, podLabels labels.Set) bool {
+	return slices.ContainsFunc(all, func(w workload.Workload) bool {
+		wanted, _ := labels.ConvertSelectorToLabelsMap(w.LabelSelector())
+		return wanted.AsSelector().Matches(podLabels)
+	})
 }

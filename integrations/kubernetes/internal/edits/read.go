@@ -9,21 +9,18 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
-	"github.com/bakewatch/bakewatch/internal/controlmark"
 )
 
 // ConfigMaps is their resource.
 var ConfigMaps = schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}
-
-var podKind = workload.Kind{Name: "Pod", Resource: schema.GroupVersionResource{Version: "v1", Resource: "pods"}}
 
 // maxDelay is how late a running daemon may see a rollout. In that time, old pods are gone only if they stop at once.
 const maxDelay = time.Minute
@@ -56,33 +53,58 @@ func GetConfigMaps(ctx context.Context, client dynamic.Interface, w workload.Wor
 	return present, nil
 }
 
-// Read returns the edits that the workload's template applies. It arrived at the given time, after the starts.
-func Read(ctx context.Context, client dynamic.Interface, w workload.Workload, at, now time.Time, starts Starts, storedHistory []byte) (Applied, error) {
-	present, err := GetConfigMaps(ctx, client, w)
+// Reader finds the edits that a start applies.
+type Reader struct {
+	Client  dynamic.Interface
+	Starts  Starts // up to that start
+	History []byte // as it is stored
+	Now     time.Time
+}
+
+// Read is for a workload that has the start's template.
+func (r Reader) Read(ctx context.Context, w workload.Workload, next Start) (Applied, error) {
+	rollout, present, err := r.readRollout(ctx, w, next)
 	if err != nil {
 		return Applied{}, err
 	}
-	r := Rollout{Template: w.Template(), At: at}
-	_ = json.Unmarshal(storedHistory, &r.History) // what can't be read is no copy
-	r.History.Observe(w, present, now)
 	manager, _ := w.LastTemplateChange()
-	isOnlyMarked := w.Template().Hash() == starts.Last().Configuration
-	r.IsRestart = starts.MayBeRestart(Identify(w.Template())) && (isOnlyMarked || r.isByReloader(w, manager, present))
-	r.OldStarts, err = listOldStarts(ctx, client, w, at)
+	isOnlyMarked := next.Configuration == r.Starts.Last().Configuration
+	rollout.IsRestart = r.Starts.MayBeRestart(next.Template) && (isOnlyMarked || rollout.isByReloader(w, manager, present))
+	applied, err := r.findEdits(ctx, rollout, w, w, present)
+	applied.IsByRollback = manager == workload.FieldManager
+	if next.IsInPlace() {
+		applied.IsByRollback = argo.ReadRestart(w).Manager == argo.RollbackManager
+	}
+	return applied, err
+}
+
+func (r Reader) readRollout(ctx context.Context, w workload.Workload, next Start) (Rollout, []*undo.ConfigMap, error) {
+	present, err := GetConfigMaps(ctx, r.Client, w)
+	if err != nil {
+		return Rollout{}, nil, err
+	}
+	rollout := Rollout{Template: w.Template(), At: next.At}
+	_ = json.Unmarshal(r.History, &rollout.History) // what can't be read is no copy
+	rollout.History.Observe(w, present, r.Now)
+	return rollout, present, nil
+}
+
+// findEdits takes the workload that has the old pods too.
+func (r Reader) findEdits(ctx context.Context, rollout Rollout, w, old workload.Workload, present []*undo.ConfigMap) (_ Applied, err error) {
+	rollout.OldStarts, err = listOldStarts(ctx, r.Client, old, rollout.At)
 	if err != nil && !apierrors.IsForbidden(err) {
 		return Applied{}, err
 	}
-	if len(r.OldStarts) == 0 { // they are gone already
-		r.OldStarts = []time.Time{starts.Last().At}
-		r.AreStartsUnknown = now.Sub(at) > maxDelay
+	if len(rollout.OldStarts) == 0 { // they are gone already
+		rollout.OldStarts = []time.Time{r.Starts.Last().At}
+		rollout.AreStartsUnknown = r.Now.Sub(rollout.At) > maxDelay
 	}
-	applied := r.FindEdits()
-	applied.IsByRollback = manager == workload.FieldManager
-	if !r.IsRestart {
+	applied := rollout.FindEdits()
+	if !rollout.IsRestart {
 		return applied, nil
 	}
 	for i, e := range applied.Edits {
-		applied.Edits[i].Obstacle = FindObstacle(ctx, client, w, e, undo.FindByName(present, e.Name), r.History)
+		applied.Edits[i].Obstacle = FindObstacle(ctx, r.Client, w, e, undo.FindByName(present, e.Name), rollout.History)
 	}
 	return applied, ctx.Err()
 }
@@ -100,40 +122,4 @@ func (r Rollout) isByReloader(w workload.Workload, manager string, present []*un
 		}
 	}
 	return false
-}
-
-// isPodOf leaves out a control, and the pods of other workloads that have the same labels.
-func isPodOf(pod *unstructured.Unstructured, w workload.Workload) bool {
-	labels := pod.GetLabels()
-	isOfReplicaSet := workload.ControllerOf(pod).Name == w.GetName()+"-"+labels["pod-template-hash"]
-	return labels[controlmark.Label] == "" && (isOfReplicaSet || metav1.IsControlledBy(pod, w))
-}
-
-// listOldStarts returns when each container last started before the rollout. A node's clock may be behind, so none is
-// older than its pod.
-func listOldStarts(ctx context.Context, client dynamic.Interface, w workload.Workload, rolledOutAt time.Time) (starts []time.Time, _ error) {
-	pods, err := client.Resource(podKind.Resource).Namespace(w.GetNamespace()).List(ctx, metav1.ListOptions{LabelSelector: w.LabelSelector()})
-	if err != nil {
-		return nil, err
-	}
-	for _, pod := range pods.Items {
-		createdAt := pod.GetCreationTimestamp().UTC()
-		phase, _, _ := unstructured.NestedString(pod.Object, "status", "phase")
-		if phase != "Running" || !createdAt.Before(rolledOutAt) || !isPodOf(&pod, w) {
-			continue
-		}
-		statuses := listObjects(pod.Object, "status", "containerStatuses")
-		if len(statuses) == 0 {
-			starts = append(starts, createdAt)
-		}
-		for _, status := range statuses {
-			text, _, _ := unstructured.NestedString(status, "state", "running", "startedAt")
-			if text == "" {
-				text, _, _ = unstructured.NestedString(status, "lastState", "terminated", "startedAt")
-			}
-			startedAt, _ := time.Parse(time.RFC3339, text)
-			starts = append(starts, slices.MaxFunc([]time.Time{createdAt, startedAt}, time.Time.Compare))
-		}
-	}
-	return starts, nil
 }

@@ -23,6 +23,8 @@ type Starts []Start
 type Start struct {
 	Template
 	At time.Time `json:"at,omitzero"`
+	// EvictsBefore is set if Argo Rollouts restarts in place: the template's older pods belong to an earlier start.
+	EvictsBefore time.Time `json:"evicts_before,omitzero"`
 	// Contents stands for the ConfigMaps that its pods began with. It is empty until an edit makes that matter.
 	Contents string  `json:"contents,omitempty"`
 	Release  Release `json:"release"`
@@ -52,6 +54,8 @@ type Applied struct {
 	IsByRollback bool
 	// Before and After stand for all the template's ConfigMaps.
 	Before, After string
+	// OldestStart is that of the container which has read Before.
+	OldestStart time.Time
 }
 
 // Find takes a restart that it hasn't seen for a plain one. It returns false for any other unknown template.
@@ -69,6 +73,17 @@ func (all Starts) ReleaseOf(t Template) Release {
 	}
 	return Release{Configuration: t.Configuration}
 }
+
+// ReleaseOfPod is ReleaseOf for one pod. Only a restart in place makes them differ.
+func (all Starts) ReleaseOfPod(t Template, createdAt time.Time) Release {
+	if s, isFound := all.findLast(func(s Start) bool { return s.isOf(t) && !createdAt.Before(s.EvictsBefore) }); isFound {
+		return s.Release
+	}
+	return all.ReleaseOf(t)
+}
+
+// IsInPlace reports whether it has replaced the pods without a new revision.
+func (s Start) IsInPlace() bool { return !s.EvictsBefore.IsZero() }
 
 func (all Starts) findLast(isWanted func(Start) bool) (Start, bool) {
 	for _, s := range slices.Backward(all) {

@@ -15,6 +15,8 @@ type cluster struct {
 	content, read string
 	restarts      int
 	restartsCount bool
+	now           time.Time
+	isByRollback  bool
 }
 
 func newCluster() *cluster {
@@ -23,12 +25,25 @@ func newCluster() *cluster {
 	return c
 }
 
-func (c *cluster) start(t Template) {
-	applied := Applied{Before: c.read, After: c.content, IsRestart: c.starts.MayBeRestart(t)}
+func (c *cluster) start(t Template) { c.add(Start{Template: t}) }
+
+// restartInPlace is Argo's.
+func (c *cluster) restartInPlace() {
+	c.add(Start{Template: c.template, EvictsBefore: c.now.Add(time.Minute)})
+}
+
+// drain replaces the pods without a start.
+func (c *cluster) drain() { c.read, c.now = c.content, c.now.Add(time.Minute) }
+
+func (c *cluster) add(next Start) {
+	t := next.Template
+	applied := Applied{Before: c.read, After: c.content, IsRestart: c.starts.MayBeRestart(t), IsByRollback: c.isByRollback, OldestStart: c.now}
+	c.now = c.now.Add(time.Minute)
+	next.At = c.now
 	if c.read != c.content {
 		applied.Edits = []Edit{{Name: "settings", From: c.read, To: c.content}}
 	}
-	c.starts = c.starts.With(t, time.Time{}, applied, c.restartsCount)
+	c.starts = c.starts.With(next, applied, c.restartsCount)
 	c.template, c.read = t, c.content
 }
 
@@ -99,12 +114,46 @@ func TestOnlyARestartThatAppliesAnEditIsARelease(t *testing.T) {
 	}
 }
 
+func TestAReturnToTheContentsOfTheLiveReleaseIsOneIfItsPodsHadOthers(t *testing.T) {
+	c := newCluster()
+	c.content = "b"
+	c.restart()
+	c.endWait()
+	c.restart()
+	passed := c.name()
+	c.content = "c"
+	c.drain()
+	c.content = "b"
+	c.restart()
+	c.endWait()
+	if edits := c.starts.Last().Release.Edits; c.name() == passed || len(edits) != 1 || edits[0].From != "c" {
+		t.Fatalf("%s follows %s with the edits %v", c.name(), passed, edits)
+	}
+	c.content = "c"
+	c.restart()
+	if c.name() != passed {
+		t.Errorf("its revert is called %s, want %s", c.name(), passed)
+	}
+}
+
+func TestARollbackThatKeepsANewerEditStillLeavesTheRelease(t *testing.T) {
+	c := newCluster()
+	c.content = "b"
+	c.restartInPlace()
+	c.endWait()
+	c.content, c.isByRollback = "c", true
+	c.restart()
+	if c.name() != "1/" {
+		t.Errorf("got %s", c.name())
+	}
+}
+
 func TestRestartsNeverRenameOtherPodsOrInterruptAWatch(t *testing.T) {
 	for seed := range uint64(300) {
 		random, c := rand.New(rand.NewPCG(seed, 0)), newCluster()
 		announced := map[string]bool{c.name(): true}
 		for range maxStarts - 1 {
-			before, name, was := c.template, c.name(), c.read
+			before, name, was, createdAt := c.template, c.name(), c.read, c.now
 			c.content = string(rune('a' + random.IntN(3)))
 			if random.IntN(4) == 0 {
 				image := fmt.Sprint(2 + c.restarts)
@@ -113,12 +162,12 @@ func TestRestartsNeverRenameOtherPodsOrInterruptAWatch(t *testing.T) {
 				announced[c.name()] = true
 				continue
 			}
-			c.restart()
+			[]func(){c.restart, c.restartInPlace}[random.IntN(2)]()
 			if !announced[c.name()] || was == c.content && c.name() != name {
 				t.Fatalf("seed %d: a restart has begun the release %s after %s", seed, c.name(), name)
 			}
-			if c.nameOf(before) != name {
-				t.Fatalf("seed %d: the old pods of %s are now called %s", seed, name, c.nameOf(before))
+			if old := c.starts.ReleaseOfPod(before, createdAt); old.Configuration+"/"+old.Data != name {
+				t.Fatalf("seed %d: the old pods of %s now belong to %v", seed, name, old)
 			}
 			if random.IntN(2) == 0 {
 				c.endWait()

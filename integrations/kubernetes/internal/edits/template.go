@@ -49,6 +49,13 @@ func MarkRestarted(t workload.Template, at time.Time) workload.Template {
 	return marked
 }
 
+// WithTemplate returns a copy of the workload, as if it had this template.
+func WithTemplate(w workload.Workload, t workload.Template) workload.Workload {
+	w.Unstructured = w.DeepCopy()
+	_ = unstructured.SetNestedMap(w.Object, t, "spec", "template") // the API server has checked the types
+	return w
+}
+
 // cutMark bounds what is stored. kubectl writes a time, but scripts write anything.
 func cutMark(restartedAt string) string { return fmt.Sprintf("%.64s", restartedAt) }
 

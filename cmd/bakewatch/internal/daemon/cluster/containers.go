@@ -32,14 +32,17 @@ func (inv *Inventory) ListContainers(id rules.LaneID) (all []Container) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	now := m.now()
+	var revisions []podstate.Revision
 	for _, owner := range l.PodOwners {
 		for r := range m.revisions.at(owner, now) {
-			revision := m.viewRevision(r, l.NameRevision(r), now)
-			view := podstate.View{Workload: l.Workload.Name, Container: l.Container}
-			for _, p := range revision.Pods {
-				if logger, hasLog := view.FindLogger(p, revision.Version); hasLog {
-					all = append(all, Container{logger, owner.Namespace, p.Name, revision.Version, m.source.OpenLog})
-				}
+			revisions = append(revisions, m.viewRevision(l.Followed, r, now)...)
+		}
+	}
+	view := podstate.View{Workload: l.Workload.Name, Container: l.Container}
+	for _, revision := range revisions {
+		for _, p := range revision.Pods {
+			if logger, hasLog := view.FindLogger(p, revision.Version); hasLog {
+				all = append(all, Container{logger, l.Workload.Namespace, p.Name, revision.Version, m.source.OpenLog})
 			}
 		}
 	}

@@ -230,3 +230,26 @@ func TestOnlyOtherQueriesReachPrometheus(t *testing.T) {
 		}
 	}
 }
+
+func TestPodsOfARolloutThatRestartsInPlaceHaveTwoVersions(t *testing.T) {
+	inWorld(t, "Rollout", func(t *testing.T, w *world) {
+		w.put("ReplicaSet shop web-a Rollout web", "Pod shop old1 ReplicaSet web-a", "Pod shop old2 ReplicaSet web-a")
+		restartedAt := pass(time.Minute)
+		f, _ := w.Followed(webLane)
+		f.NameRevision = func(r workload.RevisionID) string {
+			if !r.PodCreatedAt.IsZero() && r.PodCreatedAt.Before(restartedAt) {
+				return "1"
+			}
+			return "2"
+		}
+		w.SetFollowed("main", f)
+		w.deletePod("old1")
+		w.put("Pod shop new ReplicaSet web-a")
+		w.want(webLane, pass(time.Minute), "v2:1 v1:1 others:0")
+		for version, want := range map[string]int{"1": 2, "2": 1} {
+			if pods := w.PodsOf(webLane, version); len(pods.Named) != want || pods.ReplicaSets != nil {
+				t.Errorf("%s has %+v", version, pods)
+			}
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podstate"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/internal/controlmark"
 )
@@ -53,6 +54,15 @@ func parentOfPods(r workload.RevisionID) workload.ID {
 // isOf is for a pod of parentOfPods. A StatefulSet's has the name of its revision, a DaemonSet's only the end of it.
 func (p pod) isOf(r workload.RevisionID) bool {
 	return !makesPods(r.Owner.Kind) || p.revisionHash == r.Name || strings.HasSuffix(r.Name, "-"+p.revisionHash)
+}
+
+// findVersion takes that of the pod's revision. It differs only for a pod from before a restart by Argo Rollouts.
+func (p pod) findVersion(f rollouts.Followed, r workload.RevisionID, ofRevision string) string {
+	if r.Owner.Kind != workload.ArgoRollout.Name {
+		return ofRevision
+	}
+	r.PodCreatedAt = p.createdAt
+	return f.NameRevision(r)
 }
 
 func readRevision(object *unstructured.Unstructured) (workload.ID, *workload.RevisionID) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podstate"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -15,7 +16,7 @@ type Pods struct {
 	Workload    workload.ID
 	Owners      []workload.ID // see rollouts.Followed
 	ReplicaSets []string
-	Named       []NamedPod // whose names don't tell the revision: of a StatefulSet or DaemonSet, or cut short
+	Named       []NamedPod // whose names don't tell the revision: of a StatefulSet or DaemonSet, cut short, or restarted by Argo
 	// Problem says why the lists may lack pods.
 	Problem podstate.Problem
 }
@@ -45,11 +46,16 @@ func (inv *Inventory) PodsOf(id rules.LaneID, version string) Pods {
 	}
 	for _, owner := range parents {
 		for _, states := range m.revisions[owner] {
-			switch r := states.latest(); {
-			case r == nil || l.NameRevision(*r) != version:
-			case makesPods(owner.Kind), len(r.Name) >= MaxPodPrefix:
+			r := states.latest()
+			if r == nil {
+				continue
+			}
+			named, isWhole := m.namePods(l.Followed, *r, version)
+			switch {
+			case !isWhole && len(named) == 0:
+			case !isWhole, makesPods(owner.Kind), len(r.Name) >= MaxPodPrefix:
 				found.Problem = cmp.Or(found.Problem, m.problemAt(podResource, l.Workload.Namespace, m.now()))
-				found.Named = append(found.Named, m.namePods(*r)...)
+				found.Named = append(found.Named, named...)
 			default:
 				found.ReplicaSets = append(found.ReplicaSets, r.Name)
 			}
@@ -60,11 +66,19 @@ func (inv *Inventory) PodsOf(id rules.LaneID, version string) Pods {
 	return found
 }
 
-func (m *mirror) namePods(r workload.RevisionID) (named []NamedPod) {
+// namePods returns a revision's pods that have the version. isWhole means that the revision has it, and no pod has another.
+func (m *mirror) namePods(f rollouts.Followed, r workload.RevisionID, version string) (named []NamedPod, isWhole bool) {
+	ofRevision := f.NameRevision(r)
+	isWhole = ofRevision == version
 	for _, states := range m.pods[parentOfPods(r)] {
-		if p := states.latest(); p != nil && p.isOf(r) {
+		p := states.latest()
+		switch {
+		case p == nil || !p.isOf(r):
+		case p.findVersion(f, r, ofRevision) == version:
 			named = append(named, NamedPod{p.name, p.createdAt, states.deletedAt()})
+		default:
+			isWhole = false
 		}
 	}
-	return named
+	return named, isWhole
 }

@@ -38,7 +38,7 @@ func (m *mirror) fill(v *podstate.View, f rollouts.Followed) {
 		v.Warnings = slices.AppendSeq(v.Warnings, m.warnings.at(owner, at))
 		for r := range m.revisions.at(owner, at) {
 			parents = append(parents, parentOfPods(r))
-			v.Revisions = append(v.Revisions, m.viewRevision(r, f.NameRevision(r), at))
+			v.Revisions = append(v.Revisions, m.viewRevision(f, r, at)...)
 		}
 	}
 	v.Workload, v.Container, v.Others = f.Workload.Name, f.Container, m.podsExcept(parents, at)
@@ -68,17 +68,24 @@ func (m *mirror) problemAt(resource schema.GroupVersionResource, namespace strin
 	return *cmp.Or(m.problems[feedID{resource, namespace}].at(at), m.problems[feedID{resource: resource}].at(at), &notRead)
 }
 
-func (m *mirror) viewRevision(r workload.RevisionID, version string, at time.Time) podstate.Revision {
-	revision := podstate.Revision{Version: version}
+// viewRevision returns it once for each version that its pods have. The revision's own comes first.
+func (m *mirror) viewRevision(f rollouts.Followed, r workload.RevisionID, at time.Time) []podstate.Revision {
+	parts := []podstate.Revision{{Version: f.NameRevision(r)}}
 	if !makesPods(r.Owner.Kind) {
-		revision.Warnings = slices.Collect(m.warnings.at(parentOfPods(r), at))
+		parts[0].Warnings = slices.Collect(m.warnings.at(parentOfPods(r), at))
 	}
 	for p := range m.pods.at(parentOfPods(r), at) {
-		if p.isOf(r) {
-			revision.Pods = append(revision.Pods, p.state)
+		if !p.isOf(r) {
+			continue
 		}
+		version := p.findVersion(f, r, parts[0].Version)
+		i := slices.IndexFunc(parts, func(part podstate.Revision) bool { return part.Version == version })
+		if i < 0 {
+			i, parts = len(parts), append(parts, podstate.Revision{Version: version})
+		}
+		parts[i].Pods = append(parts[i].Pods, p.state)
 	}
-	return revision
+	return parts
 }
 
 func (m *mirror) podsExcept(parents []workload.ID, at time.Time) iter.Seq[podstate.Pod] {
