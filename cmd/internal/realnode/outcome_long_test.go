@@ -72,6 +72,13 @@ func (c *cluster) expectMessages(t *testing.T, s story) {
 	expectMatch(t, "the pages", joinMessages(pages), s.page)
 }
 
+func (c *cluster) expectRealPodsInQueries(t *testing.T, s story, watch string) {
+	t.Helper()
+	page := c.readDashboard(t, "/watches/"+watch)
+	expectNoMatch(t, "the watch's page", page, `pod[=!]~"(\.\*|2\\)`)
+	expectMatch(t, "the watch's page", page, `pod=~"`+s.workload)
+}
+
 func (c *cluster) expectLogLine(t *testing.T, s story, watch string) {
 	t.Helper()
 	testkit.Poll(t, 2*time.Second, testkit.Patience, "the bad version's pods are gone", func() bool {

@@ -59,6 +59,7 @@ func TestCrashLoopGoesBackOnARealNode(t *testing.T) {
 func (c *cluster) playBadStory(t *testing.T, s story) {
 	decided := c.expectRollback(t, c.startRelease(t, s))
 	c.expectMessages(t, s)
+	c.expectRealPodsInQueries(t, s, decided.Watch)
 	if s.logLine != "" {
 		c.expectLogLine(t, s, decided.Watch)
 	}
