@@ -121,6 +121,7 @@ func (l *planLoader) withLifeRuleDefaults(t strict.Table, kind string) strict.Ta
 func (l *planLoader) lifeRuleDefaults(kind string, source requestSource) map[string]any {
 	keys, preset := map[string]any{}, l.ownPreset()
 	switch {
+	case kind == rules.KindWork && preset.areConnections(source.Requests):
 	case kind == rules.KindWork:
 		keys["requests"], keys["histogram"] = source.Requests, source.Histogram
 	case kind == rules.KindResources:

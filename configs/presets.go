@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
@@ -31,6 +32,7 @@ type instrumentationPreset struct {
 	TaskLabel   string       `toml:"task_label" doc:"Label with a worker's type of task. What only one type shows goes to chat, unless the plan sets select.route_labels."`
 
 	isBuiltin                  bool
+	countsConnections          bool
 	proxyRequests, proxyErrors string // with select.match
 }
 
@@ -119,11 +121,13 @@ func parseBuiltinPresets(c ComponentCatalog) (map[string]instrumentationPreset, 
 	}
 	presets := loadPresetSections(file.RootTable(), ComponentCatalog{RuleKinds: c.RuleKinds})
 	var top struct {
-		OnlyForOwnPlans []string `toml:"only_for_own_plans"`
+		OnlyForOwnPlans  []string `toml:"only_for_own_plans"`
+		CountConnections []string `toml:"count_connections"`
 	}
 	file.RootTable().WithoutKeys("select", "preset").Decode(&top)
 	for name, p := range presets {
 		p.isBuiltin = true
+		p.countsConnections = slices.Contains(top.CountConnections, name)
 		if !slices.Contains(top.OnlyForOwnPlans, name) {
 			p = p.withProxyCounters()
 		}
@@ -146,6 +150,11 @@ func (l *planLoader) findPreset(name string) instrumentationPreset {
 	}
 	l.rootTable.AddError("preset", fmt.Sprintf("unknown preset %q", strict.ShortenText(name)), hint)
 	return instrumentationPreset{}
+}
+
+// areConnections is false for another metric than the preset's, which may count anything.
+func (p instrumentationPreset) areConnections(requests string) bool {
+	return p.countsConnections && strings.HasPrefix(requests, p.errorRateKey("requests"))
 }
 
 // fillMissingSeriesSelection sets what the plan's [select] lacks. With version = "", versions are not told apart.

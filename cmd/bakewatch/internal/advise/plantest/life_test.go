@@ -18,6 +18,8 @@ func TestLostHostsAreToldFromDeadProcesses(t *testing.T) { runLifeScripts(t, "ho
 
 func TestAWaypointsErrorsCountOnce(t *testing.T) { runLifeScripts(t, "waypoint") }
 
+func TestFailedConnectionsOnlyAsk(t *testing.T) { runLifeScripts(t, "ztunnel") }
+
 func TestPassesAndLaterLooksSayWhatChanged(t *testing.T) { runLifeScripts(t, "later-looks") }
 
 func TestChangeOfSettingsIsADeployment(t *testing.T) { runLifeScripts(t, "settings") }
