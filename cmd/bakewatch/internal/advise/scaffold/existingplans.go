@@ -71,6 +71,11 @@ func (p existingPlan) seesOnlyInstances() bool {
 	})
 }
 
+// seesOnlyConnections is true of the plan that init writes for a service that has only ztunnel.
+func (p existingPlan) seesOnlyConnections() bool {
+	return p.requestsMetric == "istio_tcp_connections_opened_total"
+}
+
 func metricNameOf(selector string) string {
 	parsed, err := promql.ParseSelector(selector)
 	if err != nil {

@@ -49,11 +49,25 @@ func renderErrorRate(g survey.Guess, first ...setting) string {
 	return renderRule(errorRateKind, settings...)
 }
 
+const connectionsAdvice = "give the service a waypoint if it serves HTTP or gRPC, or let Prometheus scrape it, and run bakewatch init again"
+
+// describeUnseenRequests returns "" unless the candidate counts connections instead.
+func describeUnseenRequests(c *survey.Candidate) string {
+	if !c.SeesOnlyConnections() {
+		return ""
+	}
+	return "the plan sees only TCP connections, not failed requests; " + connectionsAdvice
+}
+
 // remarkOnGuess returns comments on what the team should confirm, and on what the plan can't see.
 func remarkOnGuess(c *survey.Candidate) (text string) {
 	switch g := c.Guess; {
 	case c.IsOnlyProbed():
 		text = "# It has no metrics of its own, so a version passes if its probes succeed.\n"
+	case c.SeesOnlyConnections():
+		text = "# It sees only TCP connections, so a version that fails every request passes. Where messages say requests, read connections.\n" +
+			"# Pods that stop can break connections too, so failed ones never roll it back without a question.\n" +
+			"# To judge requests, " + connectionsAdvice + ".\n"
 	case c.Preset.ExceptionsPreset != "":
 		text = fmt.Sprintf("# An unhandled exception may count as a success, until the service also has the metrics of preset %q.\n", c.Preset.ExceptionsPreset)
 	case c.HasPreset():

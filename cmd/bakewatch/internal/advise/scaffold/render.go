@@ -63,7 +63,7 @@ func (f Folder) renderPlan(service survey.Service, ownRules, frontRules string) 
 		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
 	}
 	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) +
-		offerProbes(service.Blackbox) + f.renderRollback() + ownRules + renderProbeRule(service) + frontRules + offerRefusals(c) + offerScan(service.Scans)
+		offerProbes(service.Blackbox) + f.renderRollback(c) + ownRules + renderProbeRule(service) + frontRules + offerRefusals(c) + offerScan(service.Scans)
 }
 
 // numberedName is that of a thread or a shard, such as orders-0. After a release, it may stand for other work.
@@ -72,16 +72,19 @@ var numberedName = regexp.MustCompile(`-\d+$`)
 func namesTypeOfTask(value string) bool { return value != "" && !numberedName.MatchString(value) }
 
 // renderRollback returns the lines from notifying to rolling back, as comments. They fit the daemon's file from init.
-func (f Folder) renderRollback() string {
+func (f Folder) renderRollback(c *survey.Candidate) string {
 	if _, ok := f.Daemon.Executors["deployer"]; !ok && len(f.Daemon.Executors) > 0 || f.Daemon.PlanDefaults.EnforcementMode == rules.ModeEnforce {
 		return ""
+	}
+	authority := `[{ decide = "auto" }]`
+	if c.SeesOnlyConnections() {
+		authority = `[{ decide = "auto" }, { decide = "ask" }]  # needs [group.oncall] in the config file`
 	}
 	return `
 # To roll back, uncomment these lines, and [executor.deployer] in the config file.
 # mode      = "enforce"
 # rollback  = [{ use = "deployer", reversible = true }]  # only if going back is always safe
-# authority = [{ decide = "auto" }]
-`
+# authority = ` + authority + "\n"
 }
 
 func newIntervalSetting(c *survey.Candidate) setting {
@@ -223,15 +226,19 @@ func newErrorRateSettings(c *survey.Candidate) []setting {
 }
 
 func describeTraffic(c *survey.Candidate) string {
+	noun := "requests"
+	if c.SeesOnlyConnections() {
+		noun = "new connections"
+	}
 	switch rate := c.RequestsPerSecond; {
 	case c.IsOnlyProbed():
 		return "nothing counts its requests"
 	case rate == 0:
-		return fmt.Sprintf("no requests in the last %s", survey.TrafficWindow)
+		return fmt.Sprintf("no %s in the last %s", noun, survey.TrafficWindow)
 	case rate < 10:
-		return fmt.Sprintf("%.2g requests/s", rate)
+		return fmt.Sprintf("%.2g %s/s", rate, noun)
 	default:
-		return fmt.Sprintf("%.0f requests/s", rate)
+		return fmt.Sprintf("%.0f %s/s", rate, noun)
 	}
 }
 

@@ -34,3 +34,44 @@ func TestAmbientServicesAreReadFromOneReporter(t *testing.T) {
 	f.writeFile("plans/both.toml", "service = 'both'\nowner = 'web'\npreset = 'istio'\nselect.match = { reporter = 'source', destination_service_name = 'both' }")
 	expectText(t, formatResults(f.runInit()), "both: up to date")
 }
+
+// ztunnelSeries fills in the labels of ztunnel's opened connections.
+var ztunnelSeries = strings.NewReplacer("NAME", "destination_service_name",
+	"TCP{", `istio_tcp_connections_opened_total{job="ztunnel",instance="node",reporter="destination",response_flags="-",destination_version="latest",`)
+
+func TestOnlyAServiceWithoutAnotherSourceGetsAPlanOfConnections(t *testing.T) {
+	t.Parallel()
+	f := newInitFixture(t)
+	f.addSeries(ztunnelSeries.Replace(`
+		idle istio_build{job="ztunnel",instance="node",component="ztunnel"}
+		TCP{NAME="db"}
+		TCP{NAME="unknown",destination_canonical_service="queue"}
+		TCP{NAME="cart"}
+		idle istio_requests_total{job="waypoints",reporter="waypoint",NAME="cart",response_code="200"}
+		TCP{NAME="worker"}
+		idle up{job="worker",instance="a"}
+		TCP{NAME="site"}
+		idle probe_success{job="blackbox",service="site",instance="https://example.com"}
+		idle probe_success{job="blackbox",instance="10.0.0.1:5432"}
+		istio_tcp_connections_opened_total{job="sidecars",instance="b",reporter="destination",NAME="cache"}`))
+	expectText(t, formatResults(f.runInit("cart")), "!db")
+	expectText(t, formatResults(f.runInit()), "!unknown",
+		"db: created: istio-ztunnel, no versions, 0.026 new connections/s", "the plan sees only TCP connections, not failed requests; give the service a waypoint",
+		"cart: up to date", "worker: created: only its instances", "site: created: only its probes", "queue: no plan", "cache: no plan")
+	expectText(t, f.readFile("plans/cart.toml"), "istio-waypoint")
+	expectText(t, f.readFile("plans/db.toml"), `select.version = ""`, "a version that fails every request passes", `{ decide = "ask" }`, "10.0.0.1:5432")
+	expectText(t, formatResults(f.runInit("db")), "db: up to date")
+}
+
+func TestAPlanOfConnectionsGivesWayToOneOfRequests(t *testing.T) {
+	t.Parallel()
+	f := newInitFixture(t)
+	f.addSeries(ztunnelSeries.Replace(`
+		idle istio_build{job="ztunnel",instance="node",component="ztunnel"}
+		TCP{NAME="cart"}
+		TCP{NAME="quiet"}`))
+	f.writeFile("plans/quiet.toml", "service = 'quiet'\nowner = 'web'\npreset = 'istio-waypoint'")
+	expectText(t, formatResults(f.runInit()), "cart: created: istio-ztunnel", "quiet: not compared: only ztunnel's TCP connections")
+	f.addSeries(`istio_requests_total{reporter="waypoint",destination_service_name="cart",response_code="200"}`)
+	expectText(t, formatResults(f.runInit()), "cart: to change: move the plan away and run init again: it sees only connections, but the service has istio_requests_total")
+}

@@ -23,12 +23,16 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	case p.PrometheusName != f.PrometheusName:
 		result.Status, result.Details = StatusNotCompared, []string{"it uses [prometheus." + p.PrometheusName + "]"}
 	case best.IsOnlyProbed() && len(p.probes) > 0:
+	case len(measured) == 0 && best.SeesOnlyConnections():
+		result.Status, result.Details = StatusNotCompared, []string{"only ztunnel's TCP connections have its name now"}
 	case p.seesOnlyProbes():
 		result.Details = []string{"move the plan away and run init again: it sees only probes, but the service is scraped too"}
 	case best.IsOnlyProbed():
 		result.Status, result.Details = StatusNotCompared, []string{"only probes have its name now"}
 	case len(measured) == 0 && p.seesOnlyInstances():
 		result.Details = []string{"move the plan away and run init again: it sees only instances, but the service has " + metricNameOf(best.Preset.RequestsSelector)}
+	case len(measured) == 0 && p.seesOnlyConnections() && best.Preset.RequestsSelector != "":
+		result.Details = []string{"move the plan away and run init again: it sees only connections, but the service has " + metricNameOf(best.Preset.RequestsSelector)}
 	case len(measured) == 0 && !best.HasPreset():
 		result.Status, result.Details = StatusNotCompared, []string{"no preset fits the service now, and the plan has its own choice of metrics"}
 	case len(measured) == 0 && p.measuresRequestsOf(best):

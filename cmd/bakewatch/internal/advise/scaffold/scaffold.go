@@ -138,7 +138,7 @@ func (f Folder) createPlan(service survey.Service) Result {
 		details = append(details, "for a first rollback, "+advice)
 	}
 	result := Result{Service: service.Name, Status: StatusCreated, File: path, Details: details}
-	return result.withLeftOut(describeUnprovenVersion(best)).withLeftOut(describeUnreadJob(service.UnreadJob))
+	return result.withLeftOut(describeUnseenRequests(best)).withLeftOut(describeUnprovenVersion(best)).withLeftOut(describeUnreadJob(service.UnreadJob))
 }
 
 func (r Result) withLeftOut(text string) Result {

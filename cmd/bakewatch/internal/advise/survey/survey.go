@@ -122,6 +122,7 @@ func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
 	}
 	if len(unreadable) == 0 { // or it would list services that a preset fits
 		s.addUnplannedTraffic(ctx, byName)
+		s.addConnections(ctx, byName)
 	}
 	if errProbes != nil {
 		byName["all probes"] = Service{Name: "all probes", NoPlanReason: "they couldn't be listed: " + errProbes.Error()}
@@ -158,7 +159,7 @@ func (s Survey) findByName(ctx context.Context, applications []string) (byName m
 	targets, errTargets := s.surveyOfTargets().listCandidates(ctx)
 	s.serviceLabelByJob = findServiceLabels(targets)
 	var all []*Candidate
-	for _, preset := range s.Presets {
+	for _, preset := range slices.DeleteFunc(slices.Clone(s.Presets), countsConnections) {
 		candidates, err := s.findCandidates(ctx, preset)
 		if failed, ok := errors.AsType[*rules.QueryError](err); ok && failed.Reason != rules.QueryResultTooLarge {
 			return nil, nil, failed.Err
