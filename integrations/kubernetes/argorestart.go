@@ -38,7 +38,7 @@ func isRestartedByRollback(w workload.Workload) bool {
 
 // restartIfEditHasSpread is for an abort that has undone an edit. A restart in place had given that to the stable pods too.
 func (x *executor) restartIfEditHasSpread(ctx context.Context, w workload.Workload) error {
-	last := x.starts().Last()
+	last, _ := x.starts().Find(edits.Identify(w.Template()))
 	if !last.IsInPlace() || last.Waiting == nil || argo.ReadRestart(w).Manager == argo.RollbackManager {
 		return nil
 	}

@@ -160,8 +160,20 @@ func TestRolloutsMarkedRestartIsJudgedOnlyAfterAnEdit(t *testing.T) {
 	r.expectRelease(restartPrefix)
 	r.expectRollback(actions.ResultDone, "is restored", "1.0")
 	r.expectSettings("map[pool:large]")
+	r.waitForStep(rules.DeploymentCancelled)
+	isPlain := func() bool { attempt := r.attempt(); return attempt.IsRestart && !attempt.IsPending }
+	r.patch(`{"status": {"abort": false}}`) // a retry, without the edit
+	r.waitUntil(isPlain)
 	r.patch(`{"spec": {"template": {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": "2"}}}}}`)
-	r.waitUntil(func() bool { attempt := r.attempt(); return attempt.IsRestart && !attempt.IsPending })
+	r.waitUntil(isPlain)
+	r.patch(`{"status": {"abort": true}}`)
+	r.waitUntil(func() bool { live, _ := r.newExecutor().LiveVersion(t.Context()); return live == "1.0" })
+	for len(r.started) > 0 {
+		<-r.started
+	}
+	r.edit("data: {pool: tiny}")
+	r.restartInPlace(time.Second)
+	r.expectRelease(restartPrefix)
 }
 
 func TestAbortAlsoRestartsStablePodsThatHaveReadAnEdit(t *testing.T) {
@@ -194,4 +206,14 @@ func TestRestartOfAnAbortedRolloutIsOneOfItsStableVersion(t *testing.T) {
 		t.Errorf("got %+v", result)
 	}
 	r.expectSettings("map[pool:large]")
+}
+
+func TestAbortNamesAnEditThatItLeaves(t *testing.T) {
+	r := newRestartedRollout(t)
+	r.edit("data: {pool: small}\nimmutable: true")
+	r.applySpec(checkoutSpec("2.0", "", usesSettings))
+	r.expectRelease("2.0")
+	if left := r.expectRollback(actions.ResultDone, "is aborted", "2.0").Leftovers; !left.HasEdit || !strings.Contains(left.Text, "ConfigMap settings") {
+		t.Errorf("got %+v", left)
+	}
 }

@@ -25,7 +25,7 @@ import (
 var configMapResource = edits.ConfigMaps
 
 const (
-	restoredAnnotation = "bakewatch.dev/restored-for"
+	restoredAnnotation = undo.RestoredAnnotation
 	lacksRestoreText   = "the rollback's `with` lacks restore_configmaps = true"
 	storeTimeout       = 5 * time.Second // most rollbacks can do without the copies
 )

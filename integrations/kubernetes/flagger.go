@@ -23,15 +23,15 @@ var errIsAnalyzing error = release.ProgressError{Text: "waiting for Flagger to e
 type canaryRollback struct {
 	*executor
 	*flagger.Service
-	restarts edits.Starts // nil unless the bad version is a restart
+	restarts edits.Starts // only read if the two versions have one template
 }
 
 // readCanary has no Service for other workloads.
 func (x *executor) readCanary(ctx context.Context) (canaryRollback, error) {
 	service, err := flagger.Read(ctx, x.Client, workload.ID{Kind: x.kind.Name, Namespace: x.namespace, Name: x.name})
 	c := canaryRollback{executor: x, Service: service}
-	if err == nil && service != nil {
-		c.restarts = c.readRestarts(ctx)
+	if err == nil && service != nil && x.isOnlyData() {
+		c.restarts = x.readStarts(ctx, service.Primary)
 	}
 	return c, classifyReadError(err)
 }
@@ -56,7 +56,7 @@ func (c canaryRollback) namePrimary() (string, error) {
 	switch {
 	case !c.isOnlyData() || flagger.WithoutData(version.Name) != flagger.WithoutData(c.subject.FromVersion):
 		return version.Name, err
-	case c.restarts != nil:
+	case c.isOfRestart():
 		return c.nameRestartedPrimary()
 	case c.hasRestoredPrimary():
 		return c.subject.TargetVersion, nil
@@ -100,7 +100,7 @@ func (c canaryRollback) takeStep(ctx context.Context, key string) error {
 	}
 	waiting := c.newProgressError(c.Target, cmp.Or(progress, errors.New("going back")).Error())
 	switch {
-	case c.restarts != nil:
+	case c.isOfRestart():
 		return cmp.Or(c.undoRestart(ctx), waiting)
 	case c.isOnlyData():
 		return cmp.Or(c.undoData(ctx), waiting)

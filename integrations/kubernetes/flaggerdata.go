@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -25,6 +26,8 @@ func (c canaryRollback) hasBadData() bool {
 // undoData leaves a canary to Flagger's rollback hook. After promotion, the old data is only in Bakewatch's copies.
 func (c canaryRollback) undoData(ctx context.Context) error {
 	present, err := getConfigMaps(ctx, c.Client, c.Target)
+	untracked := edits.ListUntracked(c.Service)
+	present = slices.DeleteFunc(present, func(live *undo.ConfigMap) bool { return slices.Contains(untracked, live.Name) })
 	problem := "Flagger has promoted it"
 	switch {
 	case err != nil && c.with.RestoreConfigMaps:
@@ -39,12 +42,15 @@ func (c canaryRollback) undoData(ctx context.Context) error {
 		problem += " (restore_configmaps is off)"
 	case c.IsPromoted():
 		if writes := c.planData(ctx, present); len(writes) > 0 && len(c.refusals) == 0 && !c.isSyncedFromGit(ctx) {
+			if err := c.restoreBesideTracked(ctx); err != nil {
+				return err
+			}
 			return c.writeConfigMaps(ctx, writes)
 		}
 	case c.IsAnalyzing() && !c.HasRollbackHook():
 		problem = "the Canary lacks Bakewatch's rollback hook"
 	default:
-		return nil
+		return c.restoreBesideTracked(ctx)
 	}
 	return actions.MarkErrorPermanent(fmt.Errorf("%s only changed a ConfigMap or Secret of %s, and %s: revert that change yourself", c.subject.FromVersion, c.Target, problem))
 }

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -13,18 +14,11 @@ import (
 
 // This file is about a restart that applies an edit of a ConfigMap which Flagger doesn't track.
 
-// readRestarts returns nil unless the rollback stays among the restarts of one version.
-func (c canaryRollback) readRestarts(ctx context.Context) edits.Starts {
-	if !c.isOnlyData() {
-		return nil
-	}
-	starts := c.readStarts(ctx, c.Primary)
-	bad, hasBad := starts.FindCanary(c.subject.FromVersion)
-	good, hasGood := starts.FindCanary(c.subject.TargetVersion)
-	if !hasBad || !hasGood || bad.Configuration != good.Configuration {
-		return nil
-	}
-	return starts
+// isOfRestart reports whether the two versions differ in nothing that Flagger tracks.
+func (c canaryRollback) isOfRestart() bool {
+	bad, hasBad := c.restarts.FindCanary(c.subject.FromVersion)
+	good, hasGood := c.restarts.FindCanary(c.subject.TargetVersion)
+	return hasBad && hasGood && bad.Configuration == good.Configuration
 }
 
 func (c canaryRollback) badRestart() edits.Release {
@@ -57,7 +51,7 @@ func (c canaryRollback) undoRestart(ctx context.Context) error {
 	if c.restarts.Last().Configuration != bad.Configuration {
 		return actions.MarkErrorPermanent(fmt.Errorf("%s has %s now, not %s", c.Target, c.restarts.Last().Release.NameCanary(), c.subject.FromVersion))
 	}
-	if err := c.restoreOnce(ctx); err != nil {
+	if err := c.restoreOnce(ctx, bad); err != nil {
 		return err
 	}
 	isInPrimary := c.restarts.ReleaseOf(c.identifyPrimary()).NameCanary() == c.subject.FromVersion
@@ -72,12 +66,25 @@ func (c canaryRollback) undoRestart(ctx context.Context) error {
 	return nil
 }
 
+// restoreBesideTracked is for pods that an edit of a tracked ConfigMap has restarted. No one was asked about the other
+// edits that they have read, so one with a doubt stays. The notes name it.
+func (c canaryRollback) restoreBesideTracked(ctx context.Context) error {
+	bad := c.badRestart()
+	bad.Edits = slices.DeleteFunc(slices.Clone(bad.Edits), func(e edits.Edit) bool { return e.Doubt != "" })
+	err := c.restoreOnce(ctx, bad)
+	if actions.ClassifyError(err) == actions.ErrorClassPermanent {
+		c.hasTriedConfigMaps = true
+		return nil
+	}
+	return err
+}
+
 // restoreOnce keeps the later steps from listing the namespace again.
-func (c canaryRollback) restoreOnce(ctx context.Context) error {
+func (c canaryRollback) restoreOnce(ctx context.Context, bad edits.Release) error {
 	if c.hasTriedConfigMaps {
 		return nil
 	}
-	writes, err := c.planRestart(ctx, c.Target, c.badRestart())
+	writes, err := c.planRestart(ctx, c.Target, bad)
 	if err == nil {
 		err = c.writeConfigMaps(ctx, writes)
 	}

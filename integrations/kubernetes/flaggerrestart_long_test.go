@@ -14,12 +14,14 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/rules"
 )
+
+const untrackingSpec = "spec: {targetRef: {kind: Deployment, name: checkout}, analysis: {webhooks: [{type: rollback, url: gate=roll-back}]}}\n"
 
 // setUntrackingCanary writes the status of a Flagger that tracks no ConfigMap.
 func (w *testWorkload) setUntrackingCanary(phase, spec string) {
-	w.apply(flagger.Kind.Resource, "Canary", "checkout", fmt.Sprintf(`spec: {targetRef: {kind: Deployment, name: checkout}, analysis: {webhooks: [{type: rollback, url: gate=roll-back}]}}
-status: {phase: %s, lastAppliedSpec: %q}`, phase, spec))
+	w.apply(flagger.Kind.Resource, "Canary", "checkout", untrackingSpec+fmt.Sprintf("status: {phase: %s, lastAppliedSpec: %q}", phase, spec))
 }
 
 // newUntrackedCanary has a primary that shares the target's ConfigMap.
@@ -57,21 +59,50 @@ func TestRestartOfACanaryIsJudgedOnlyAfterAnUntrackedEdit(t *testing.T) {
 		t.Errorf("got %+v and %+v", d, w.attempt())
 	}
 	before := w.canary().Primary.GetGeneration()
-	var aborting sync.Once
-	w.intercept(func(response http.ResponseWriter, r *http.Request, server http.Handler) {
-		server.ServeHTTP(response, r)
-		if r.Method == http.MethodPatch {
-			aborting.Do(func() { // by the rollback hook
-				w.patch(`{"spec": {"replicas": 0}}`)
-				w.setUntrackingCanary("Failed", "2")
-			})
-		}
+	w.onFirstWrite(func() {
+		w.patch(`{"spec": {"replicas": 0}}`)
+		w.setUntrackingCanary("Failed", "2")
 	})
 	w.expectRollback(actions.ResultDone, "is restored", "1.0")
 	w.expectSettings("map[pool:large]")
 	if w.canary().Primary.GetGeneration() != before {
 		t.Error("the healthy primary was restarted")
 	}
+}
+
+func TestRestartAfterAFailedAnalysisIsJudgedAgain(t *testing.T) {
+	w := newUntrackedCanary(t)
+	w.edit("data: {pool: small}")
+	w.beginAnalysisOfRestart("1")
+	first := w.expectRelease(restartPrefix)
+	w.setUntrackingCanary("Failed", "1")
+	w.waitUntil(func() bool { return w.last.Load().Step == rules.DeploymentCancelled })
+	w.beginAnalysisOfRestart("2")
+	w.expectRelease(first.Version)
+}
+
+func TestUntrackedEditGoesBackBesideATrackedOne(t *testing.T) {
+	w := newUntrackedCanary(t)
+	w.edit("data: {pool: small}")
+	setStatus := func(phase string) {
+		w.apply(flagger.Kind.Resource, "Canary", "checkout", untrackingSpec+"status: {phase: "+phase+", trackedConfigs: {secret/checkout: b}}")
+	}
+	setStatus("Progressing")
+	w.expectRelease(restartPrefix)
+	w.onFirstWrite(func() { setStatus("Failed") })
+	w.expectRollback(actions.ResultDone, "is restored", "1.0")
+	w.expectSettings("map[pool:large]")
+}
+
+// onFirstWrite stands for Flagger's call of the rollback hook.
+func (w *testWorkload) onFirstWrite(abort func()) {
+	var once sync.Once
+	w.intercept(func(response http.ResponseWriter, r *http.Request, server http.Handler) {
+		server.ServeHTTP(response, r)
+		if r.Method == http.MethodPatch {
+			once.Do(abort)
+		}
+	})
 }
 
 func TestRestartOfAPrimaryGoesBackWithItsUntrackedConfigMap(t *testing.T) {
@@ -86,6 +117,18 @@ func TestRestartOfAPrimaryGoesBackWithItsUntrackedConfigMap(t *testing.T) {
 	if got := w.expectRelease("1.0").Version; got != "1.0" {
 		t.Errorf("the way back is called %s", got)
 	}
+}
+
+func TestRollbackOfAPrimaryKeepsAndNamesANewerEdit(t *testing.T) {
+	w := newUntrackedCanary(t)
+	w.edit("data: {pool: small}")
+	w.cluster.Kubectl(t, "rollout", "restart", "deployment/checkout-primary", "--namespace", w.admin.namespace)
+	w.expectRelease(restartPrefix)
+	w.edit("data: {pool: newer}")
+	if result := w.expectRollback(actions.ResultDone, "edited again", "1.0"); !result.Leftovers.HasEdit {
+		t.Error(result.Leftovers)
+	}
+	w.expectSettings("map[pool:newer]")
 }
 
 func TestCanaryNamesTheKeysThatThePrimarysCopyLacks(t *testing.T) {

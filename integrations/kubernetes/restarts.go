@@ -108,7 +108,7 @@ func (x *executor) listEdits(t workload.Template) []edits.Edit {
 func (x *executor) findPast(history undo.History, name string, target, bad workload.Template) undo.Past {
 	starts, good := x.starts(), edits.Identify(target)
 	past := history.FindByHash(name, good.Configuration, starts.ReleaseOf(edits.Identify(bad)).Configuration)
-	if starts.ReleaseOf(good).Data != "" { // it began later than its template
+	if flagger.WithoutData(x.subject.TargetVersion) != x.subject.TargetVersion { // it began later than its template
 		past.First = past.Last
 	}
 	for _, part := range starts.ListPartsOf(edits.Identify(bad), good) {

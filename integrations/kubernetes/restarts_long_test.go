@@ -13,6 +13,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
@@ -96,6 +97,13 @@ func (w *restartedWorkload) edit(fields string) {
 	next := time.Now().Truncate(time.Second).Add(time.Second)
 	w.waitUntil(func() bool { return time.Now().After(next) })
 	w.apply(configMapResource, "ConfigMap", "settings", fields)
+}
+
+// patch needs a field manager of its own. Without one, it would look like a rollback's.
+func (w *restartedWorkload) patch(json string) {
+	w.Helper()
+	_, err := w.admin.Client.Resource(w.admin.kind.Resource).Namespace(w.admin.namespace).Patch(w.Context(), "checkout", types.MergePatchType, []byte(json), metav1.PatchOptions{FieldManager: "kubectl-rollout"})
+	w.must(err)
 }
 
 func (w *restartedWorkload) restart() {
@@ -289,4 +297,21 @@ func TestImageGoesBackWithItsEditWhetherAReloaderComesFirstOrLast(t *testing.T) 
 			w.expectSettings("map[pool:large]")
 		})
 	}
+}
+
+func TestImageRightAfterARollbackDoesNotBringItsEditBack(t *testing.T) {
+	w := newRestartedWorkload(t, "")
+	w.edit("data: {pool: small}")
+	w.restart()
+	w.expectRelease(restartPrefix)
+	w.waitForCopies()
+	w.expectRollback(actions.ResultDone, "is restored", "1.0")
+	w.expectRelease("1.0")
+	w.waitForCopies()
+	w.cluster.Kubectl(t, "set", "image", "deployment/checkout", "app=checkout:2.0", "--namespace", w.admin.namespace)
+	w.expectRelease("2.0")
+	w.waitForCopies()
+	w.subject.WatchID = "2"
+	w.expectRollback(actions.ResultDone, "", "1.0")
+	w.expectSettings("map[pool:large]")
 }

@@ -115,6 +115,9 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		if r.Version != before.Version {
 			r.Helm = a.findHelmUpgrade(before, s)
 			r.PlanChange = r.PlanChange.withRelease(r.Version, a.Now())
+		}
+		isRetry := before.Phase == phaseAborted && r.Phase == phaseStarted // an edit may have been undone since
+		if isRetry || r.Version != before.Version {
 			r.Differences = a.listDifferences(ctx, r, s)
 		}
 		r = r.withRevisionFacts(s, event)

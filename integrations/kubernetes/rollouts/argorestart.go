@@ -12,32 +12,31 @@ import (
 
 // followArgoEdits also returns the snapshot to announce. In an aborted Rollout, a restart is one of the stable revision.
 func (a *announcer) followArgoEdits(ctx context.Context, r record, s *snapshot) (_ record, _ *snapshot, err error) {
-	if !a.mayRestartStable(r, s) {
+	if !a.keepsStarts(r.Starts, s) || !s.argo.IsAborted || s.whyNotRunning() != "" {
 		r.Starts, err = a.followEdits(ctx, r.Starts, s)
 		return r, s, err
 	}
+	isAbortKnown := r.Phase == phaseAborted || r.Version == r.LastLiveVersion || r.followsStable(s)
 	stable, err := a.readStable(ctx, s)
-	if stable == nil {
+	switch {
+	case stable == nil && !isAbortKnown: // its event must not wait
+		return r, s, nil
+	case stable == nil:
 		return r, s, err
+	case !r.Starts.EndsWith(stable.template):
+		r.Starts = r.Starts.With(edits.Start{Template: stable.template, At: a.Now()}, edits.Applied{}, false)
 	}
-	if !r.Starts.EndsWith(stable.template) {
-		r.Starts = r.Starts.With(edits.Start{Template: stable.template, At: r.LastEventAt}, edits.Applied{}, false)
+	isPartOfAbort := s.argo.restart.Manager == argo.RollbackManager && !r.Starts.Last().IsInPlace()
+	if isPartOfAbort {
+		return r, s, nil
 	}
 	r.Starts, err = a.followEdits(ctx, r.Starts, stable)
 	name, _ := r.nameRelease(stable.version, stable.template)
-	if r.Phase == phaseAborted && name == r.LastLiveVersion { // it is a plain restart
-		return r, s, err
+	isRelease := isAbortKnown && r.Starts.Last().IsInPlace() && name != r.LastLiveVersion
+	if isRelease || r.followsStable(s) {
+		return r, stable, err
 	}
-	return r, stable, err
-}
-
-func (a *announcer) mayRestartStable(r record, s *snapshot) bool {
-	if !s.argo.IsAborted || len(r.Starts) == 0 || s.whyNotRunning() != "" {
-		return false
-	}
-	isNew := s.argo.restart.IsDue(r.LastEventAt, a.Now()) && s.argo.restart.Manager != argo.RollbackManager
-	isFirst := isNew && r.Phase == phaseAborted
-	return isFirst || r.followsStable(s)
+	return r, s, err
 }
 
 // followsStable reports whether a restart of an aborted Rollout's stable revision was announced last.

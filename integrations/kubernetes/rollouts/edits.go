@@ -11,6 +11,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -41,8 +42,7 @@ func (r record) nameRelease(version workload.Version, t edits.Template) (string,
 // followEdits adds what is new to the starts. A restart during a watch is left to that watch, which a new one would make
 // weaker: it would take the watched version's trouble for usual.
 func (a *announcer) followEdits(ctx context.Context, known edits.Starts, s *snapshot) (starts edits.Starts, err error) {
-	isOfInterest := s.hasConfigMaps || len(known) > 0
-	if a.Edits == nil || !isOfInterest || !s.startsPods() {
+	if !a.keepsStarts(known, s) || !s.startsPods() {
 		return known, nil
 	}
 	starts = known
@@ -67,6 +67,11 @@ func (a *announcer) followEdits(ctx context.Context, known edits.Starts, s *snap
 		}
 	}
 	return starts, a.shareStarts(ctx, s, known, starts)
+}
+
+func (a *announcer) keepsStarts(known edits.Starts, s *snapshot) bool {
+	isOfInterest := s.hasConfigMaps || len(known) > 0
+	return a.Edits != nil && isOfInterest
 }
 
 // startsPods is false if new pods, if any, wouldn't have the template.
@@ -140,7 +145,11 @@ func (a *announcer) readEdits(ctx context.Context, starts edits.Starts, next edi
 	if edits.Identify(w.Template()) != s.template {
 		return edits.Applied{}, errOutdated
 	}
-	return reader.Read(ctx, w, next)
+	applied, err := reader.Read(ctx, w, next)
+	if next.IsInPlace() {
+		applied.IsByRollback = s.argo.restart.Manager == argo.RollbackManager
+	}
+	return applied, err
 }
 
 // shareStarts lets the executor tell the releases of one template apart. It comes before their announcement.

@@ -42,6 +42,9 @@ func ListUntracked(s *flagger.Service) []string {
 
 // ReadCanary is Read for either workload of a Canary. The old pods are the primary's.
 func (r Reader) ReadCanary(ctx context.Context, s *flagger.Service, next Start) (Applied, error) {
+	if !s.IsAnalyzing() && r.Starts.Has(next.Template) { // an analysis has failed, which starts no pod
+		return Applied{}, nil
+	}
 	rollout, present, err := r.readRollout(ctx, s.Target, next)
 	if err != nil {
 		return Applied{}, err

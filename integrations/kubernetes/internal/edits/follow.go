@@ -83,7 +83,7 @@ func (all Starts) followEdit(next Start, applied Applied) Start {
 		release.Data = applied.After
 	}
 	alike, hasAlike := all.findLast(func(s Start) bool { return s.Pods == next.Pods && s.Contents == applied.After && s.Waiting == nil })
-	replaced, hasReplaced := all.findLast(func(s Start) bool { return !s.Release.isSame(last.Release) })
+	replaced, _ := all.findLast(func(s Start) bool { return !s.Release.isSame(last.Release) })
 	switch {
 	case hasAlike && alike.Release.isSame(last.Release): // it reverts an edit that waits
 		next.Release = last.Release
@@ -91,7 +91,7 @@ func (all Starts) followEdit(next Start, applied Applied) Start {
 	case hasAlike && (applied.IsByRollback || alike.Release.isSame(replaced.Release)):
 		next.Release = alike.Release.with(applied)
 		return next
-	case applied.IsByRollback && hasReplaced: // it has kept a newer edit
+	case applied.IsByRollback && replaced.Pods == next.Pods: // it has kept a newer edit
 		next.Release = replaced.Release.with(applied)
 		return next
 	case hasAlike:

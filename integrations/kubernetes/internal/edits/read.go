@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
-	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -72,9 +71,6 @@ func (r Reader) Read(ctx context.Context, w workload.Workload, next Start) (Appl
 	rollout.IsRestart = r.Starts.MayBeRestart(next.Template) && (isOnlyMarked || rollout.isByReloader(w, manager, present))
 	applied, err := r.findEdits(ctx, rollout, w, w, present)
 	applied.IsByRollback = manager == workload.FieldManager
-	if next.IsInPlace() {
-		applied.IsByRollback = argo.ReadRestart(w).Manager == argo.RollbackManager
-	}
 	return applied, err
 }
 

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
 // MaxRevisionBytes limits the copies of one revision's ConfigMaps, as JSON.
@@ -77,11 +80,22 @@ func ListTooLarge(all []*ConfigMap) (names []string) {
 	return names
 }
 
+// RestoredAnnotation names the last rollback that has written an object.
+const RestoredAnnotation = "bakewatch.dev/restored-for"
+
 // findEdit says who has changed the content, and when. It is zero if that is unknown, or if several have.
 func (c *ConfigMap) findEdit(before *ConfigMap, now time.Time) write {
 	if before == nil {
 		return write{}
 	}
+	if mark := c.Annotations[RestoredAnnotation]; mark != "" && mark != before.Annotations[RestoredAnnotation] {
+		return write{workload.FieldManager, cmp.Or(c.findWrite(before, now).At, now)} // its fields may have been handed back
+	}
+	return c.findWrite(before, now)
+}
+
+// findWrite goes by the field managers.
+func (c *ConfigMap) findWrite(before *ConfigMap, now time.Time) write {
 	keys := c.ListChangedKeys(before)
 	editors := slices.DeleteFunc(parseOwners(c.ManagedFields), func(o owner) bool {
 		return !slices.ContainsFunc(keys, func(key string) bool { return o.ownsPartOf("data", key) || o.ownsPartOf("binaryData", key) })

@@ -52,7 +52,8 @@ type use struct {
 // isPartOf wants one tool to have made both writes, unless the workload's tool writes only one object at a time.
 func (edit write) isPartOf(deployed write) bool {
 	lead := deployed.At.Sub(edit.At)
-	isPrepared := lead >= 0 && (deployed.By == "kubectl-set" || deployed.By == "kubectl-patch")
+	writesOneObject := deployed.By == "kubectl-set" || deployed.By == "kubectl-patch"
+	isPrepared := lead >= 0 && writesOneObject && edit.By != workload.FieldManager // a rollback prepares no release
 	return edit.By != "" && (edit.By == deployed.By || isPrepared) && -maxLag <= lead && lead <= maxLead
 }
 
