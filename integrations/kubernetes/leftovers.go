@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argocd"
-	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/edits"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -64,41 +63,6 @@ func (x *executor) FindLeftovers(ctx context.Context) release.Leftovers {
 	}
 	left.Text = strings.Join(sentences, " ")
 	return left
-}
-
-const revertAdvice = "If it is the cause, revert it and restart the pods."
-
-func (x *executor) describeEditsLeft(names []string) string {
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return fmt.Sprintf("An edit that the old pods of %s hadn't read is still there: %s.", x.subject.TargetVersion, joinNames(names))
-}
-
-// findEditsOfKeptTemplate returns those of the bad release if its rollback leaves the template, as an abort does.
-func (x *executor) findEditsOfKeptTemplate(ctx context.Context, w workload.Workload) (_ []edits.Edit, keepsTemplate bool) {
-	switch {
-	case w.IsAborted() && x.isAboutRestartOfStable(w):
-		return x.findBadRestart().Edits, true
-	case w.IsAborted() && x.hasVersion(w, w.Template(), x.subject.FromVersion):
-		return x.listEdits(w.Template()), true
-	case !x.isOnlyData():
-		return nil, false
-	}
-	canary, _ := x.readCanary(ctx) // what can't be read is none
-	return canary.badRestart().Edits, canary.restarts != nil
-}
-
-func (x *executor) findLeftoversAmong(ctx context.Context, applied []edits.Edit) release.Leftovers {
-	var names []string
-	for _, e := range applied {
-		live, err := getConfigMap(ctx, x.configMaps(), e.Name)
-		if err == nil && !e.IsUndoneIn(live.Hash()) {
-			names = append(names, "ConfigMap "+e.Name)
-		}
-	}
-	if len(names) == 0 {
-		return release.Leftovers{}
-	}
-	return release.Leftovers{HasEdit: true, Text: x.describeEditsLeft(names) + " " + revertAdvice}
 }
 
 func (x *executor) compareWithGoodSync(ctx context.Context, w workload.Workload) (_ []argocd.Result, ok bool) {

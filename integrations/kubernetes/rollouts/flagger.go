@@ -74,10 +74,11 @@ func (r record) canaryAttempt(s *snapshot, now time.Time) Attempt {
 	event, next := r.nextEvent(s, r.LastEventAt)
 	isWithdrawn := next.Canary.isWithdrawn(s)
 	isUnannounced := event != nil || r.findNewestPods(s).findNextStart(r.Canary.Starts, now) != nil
+	awaitsNewAnalysis := c.IsAnalyzing() && !isWithdrawn && !next.Canary.isOnTrial(s)
 	return Attempt{
 		Workload: s.id(), Version: next.Version, StartedAt: next.AttemptedAt,
 		Revision:  path.Join("flagger", s.Namespace, c.Metadata.Name, c.Checksum()),
-		IsPending: isUnannounced || r.Canary.Revisions == nil || c.IsAnalyzing() && !isWithdrawn && !next.Canary.isOnTrial(s),
+		IsPending: isUnannounced || r.Canary.Revisions == nil || awaitsNewAnalysis,
 		Canary: CanaryAttempt{
 			IsFollowed: true, IsWithdrawn: isWithdrawn,
 			IsStable:  next.Canary.isOnTrial(s) && next.Canary.nameCandidate(s) == next.LastLiveVersion,

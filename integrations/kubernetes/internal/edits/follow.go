@@ -84,11 +84,12 @@ func (all Starts) followEdit(next Start, applied Applied) Start {
 	}
 	alike, hasAlike := all.findLast(func(s Start) bool { return s.Pods == next.Pods && s.Contents == applied.After && s.Waiting == nil })
 	replaced, _ := all.findLast(func(s Start) bool { return !s.Release.isSame(last.Release) })
+	goesBack := applied.IsByRollback || alike.Release.isSame(replaced.Release)
 	switch {
 	case hasAlike && alike.Release.isSame(last.Release): // it reverts an edit that waits
 		next.Release = last.Release
 		return next
-	case hasAlike && (applied.IsByRollback || alike.Release.isSame(replaced.Release)):
+	case hasAlike && goesBack:
 		next.Release = alike.Release.with(applied)
 		return next
 	case applied.IsByRollback && replaced.Pods == next.Pods: // it has kept a newer edit
