@@ -49,6 +49,8 @@ type Sources struct {
 	ListEnvironments func(rules.LaneID) []*watcher.Lane
 	// ReleaseOf returns the parts of a watch's release as they stand now, or nil. It is optional.
 	ReleaseOf func(watcher.WatchView) *release.Whole
+	// NamePods puts the real pods into the queries that a watch shows. It is optional.
+	NamePods func(watcher.WatchView) watcher.WatchView
 	// OfferRollback says what an order to roll back a lane's live version would do, or returns nil. It is optional.
 	OfferRollback func(context.Context, rules.LaneID) *watcher.RollbackOffer
 	// ReadWatch returns the journal entries from a watch's first to the next watch's first, or watcher.ErrNotFound.

@@ -40,6 +40,9 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 	if d.ReleaseOf != nil {
 		view.Release = d.ReleaseOf(view)
 	}
+	if d.NamePods != nil {
+		view = d.NamePods(view)
+	}
 	_, lane := findWatchInLanes(lanes, view.WatchSeq)
 	if r.viewer.OnlyQuestion == 0 { // a personal link allows no order
 		view.RollbackOffer = d.findOfferForWatch(r.Context(), view, lane)

@@ -256,7 +256,7 @@ func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.pages = &pages{
 		settings: d.settings, configFile: d.cfg.DaemonConfigFilePath, catalog: d.cfg.ComponentCatalog, embeddedCount: len(d.embeddedPrometheusServers),
 		journal: d.journal, history: dashboard.NewHistory(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, logs: d.sender.Logs,
-		weeks: d.newWeekCache(), refusals: d.refusals,
+		weeks: d.newWeekCache(), byPods: d.newPodSampler(), refusals: d.refusals,
 	}
 	d.rows = &releaserows.Keeper{
 		Conn: d.natsConn, Journal: d.journal, Facts: d.factStore, History: d.pages.history, Belongs: d.partition.BelongsInHistory, IsActive: d.role.isActive.Load, Log: d.cfg.Log,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/protection"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podselect"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logs"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
@@ -36,6 +37,7 @@ type pages struct {
 	partition     *partition.Member
 	history       *dashboard.History
 	weeks         *weekcache.Cache
+	byPods        podselect.Sampler
 	role          *role
 	clock         *clock.Steady
 	logs          *logs.Job
@@ -48,6 +50,7 @@ func (g *pages) newDashboard() *dashboard.Dashboard {
 		ListLanes:        g.listLanes,
 		ListEnvironments: g.listEnvironments,
 		ReleaseOf:        g.releaseOf,
+		NamePods:         g.byPods.NamePods,
 		OfferRollback:    g.offerRollback,
 		ReadWatch:        g.journal.ReadWatchByNumber,
 		CountChanges:     g.countChanges,
