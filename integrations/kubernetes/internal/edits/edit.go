@@ -144,6 +144,10 @@ func (r Release) DescribeDoubt(w workload.ID) string {
 
 // DescribeObstacle returns two sentences, without the last period.
 func DescribeObstacle(w workload.ID, configMap, obstacle string) string {
-	return fmt.Sprintf("Bakewatch can't undo the edit of the ConfigMap %s/%s, because %s. Revert it at its source, then run `kubectl rollout restart %s/%s --namespace %[1]s`",
-		w.Namespace, configMap, obstacle, strings.ToLower(w.Kind), w.Name)
+	restart := "kubectl rollout restart " + strings.ToLower(w.Kind) + "/" + w.Name
+	if w.Kind == workload.ArgoRollout.Name { // kubectl restarts only its own kinds
+		restart = "kubectl argo rollouts restart " + w.Name
+	}
+	return fmt.Sprintf("Bakewatch can't undo the edit of the ConfigMap %s/%s, because %s. Revert it at its source, then run `%s --namespace %[1]s`",
+		w.Namespace, configMap, obstacle, restart)
 }
