@@ -50,7 +50,7 @@ var (
 	mayTurnWrong  = flag.Bool("allow-wrong", false, "with -scorecard, also record lines that turn wrong")
 
 	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")
-	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/reference/measurements.md)")
+	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/reference/benchmarks.md)")
 	callerFolders    = flag.String("callers", "", "measure only how often the recordings in these folders, separated by commas, are named as a caller that got worse")
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/reference/replay.md)")
 )

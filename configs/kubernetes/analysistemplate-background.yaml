@@ -1,5 +1,5 @@
 # Aborts a canary at any step, once a rollback is decided. Argo never waits for a background analysis, so end the steps
-# with analysistemplate.yaml. See docs/reference/clusters.md.
+# with analysistemplate.yaml. See docs/reference/canaries.md.
 # With the chart, the token is its read-token. Add Argo Rollouts' namespace to its value networkPolicy.namespaces.
 apiVersion: argoproj.io/v1alpha1
 kind: AnalysisTemplate

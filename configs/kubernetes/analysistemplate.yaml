@@ -1,4 +1,4 @@
-# Gates an Argo Rollout: as a canary's step, or as prePromotionAnalysis or postPromotionAnalysis. See docs/reference/clusters.md.
+# Gates an Argo Rollout: as a canary's step, or as prePromotionAnalysis or postPromotionAnalysis. See docs/reference/canaries.md.
 # With the chart, the token is its read-token. Add Argo Rollouts' namespace to its value networkPolicy.namespaces.
 apiVersion: argoproj.io/v1alpha1
 kind: AnalysisTemplate

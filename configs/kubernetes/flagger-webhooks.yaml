@@ -1,4 +1,4 @@
-# Add this to spec.analysis of a Canary. Replace the service, the environment and READ_TOKEN. See docs/reference/clusters.md.
+# Add this to spec.analysis of a Canary. Replace the service, the environment and READ_TOKEN. See docs/reference/canaries.md.
 # Don't commit the token: "Keep the token out of Git" on that page shows how to fill it in from a Secret.
 # By default, a healthy canary waits 30m at its last weight. A [[stage]] in the plan with a shorter bake changes that.
 # With a plan from [workloads], the service has its namespace: checkout.shop.

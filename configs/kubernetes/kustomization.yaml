@@ -1,4 +1,4 @@
-# Bakewatch with a standby. README.md says how to use it from your own kustomization.
+# Bakewatch with a standby. docs/reference/kustomize.md says how to use it from your own kustomization.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: bakewatch

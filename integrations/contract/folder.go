@@ -23,7 +23,7 @@ func checkIntegrationFolder(t *testing.T, table string, kind rules.ComponentKind
 	if checkAndCountExampleTables(t, "example.toml", table, kind, readFile(t, "example.toml")) == 0 {
 		t.Errorf("example.toml has no [%s.NAME] of kind %q", table, kind.Name)
 	}
-	readme := readFile(t, "README.md")
+	readme := readPage(t)
 	if !strings.Contains(readme, "\n## Permissions") {
 		t.Error(`README.md needs a section "## Permissions"`)
 	}
@@ -37,6 +37,18 @@ func checkIntegrationFolder(t *testing.T, table string, kind rules.ComponentKind
 }
 
 var tomlBlockPattern = regexp.MustCompile("(?s)```toml\n(.*?)```")
+
+var pageLinkPattern = regexp.MustCompile(`\A[^\n]*\]\((\.\./[^)#]+\.md)\)[^\n]*\n\z`)
+
+// readPage returns the folder's README. If that is one line with a link to a page of the manual, it returns that page.
+func readPage(t *testing.T) string {
+	t.Helper()
+	readme := readFile(t, "README.md")
+	if link := pageLinkPattern.FindStringSubmatch(readme); link != nil {
+		return readFile(t, link[1])
+	}
+	return readme
+}
 
 func readFile(t *testing.T, name string) string {
 	t.Helper()

@@ -12,7 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// executor asks a deployment tool that is subscribed on NATS. README.md has the protocol.
+// executor asks a deployment tool that is subscribed on NATS. docs/integrations/nats.md has the protocol.
 type executor struct {
 	*executorFactory
 	parameters map[string]any

@@ -38,7 +38,7 @@ var hintsByPermanentErrorCode = map[string]string{
 	"account_inactive":         "the app was removed from the workspace: install it again",
 	"not_allowed_token_type":   "the token has the wrong type: token_file needs xoxb-…, app_token_file needs xapp-…",
 	"missing_scope":            "add the scope to the app, reinstall it and use its new token",
-	"no_permission":            "the app lacks a permission: add the scopes of the README and reinstall it",
+	"no_permission":            "the app lacks a permission: add the scopes of docs/integrations/slack.md and reinstall it",
 	"forbidden_team":           "the workspace doesn't allow the app to use Socket Mode",
 	"app_not_installed":        "install the app in the workspace",
 	"team_disabled":            "the workspace is disabled",

@@ -5,7 +5,7 @@
 // often you check (an e-process: Ville 1939, Ramdas et al. 2023).
 //
 // Real errors come in clusters, and their rate drifts. So the likelihoods are beta-binomial, with parameters from the
-// service's history. The guarantee is as good as this model; docs/reference/measurements.md has the figures.
+// service's history. The guarantee is as good as this model; docs/reference/benchmarks.md has the figures.
 //
 // The package knows only counts: no query, no clock, no rule. Read it in this order:
 //

@@ -122,7 +122,9 @@ func TestReadmesHaveTheExampleAndAllSections(t *testing.T) {
 	for _, kind := range kinds.AllRuleKinds() {
 		t.Run(kind.Name, func(t *testing.T) {
 			folder := filepath.Join("..", folderOfKind(kind.Name))
-			readme := readFile(t, filepath.Join(folder, "README.md"))
+			_, link, _ := strings.Cut(readFile(t, filepath.Join(folder, "README.md")), "](")
+			page, _, _ := strings.Cut(link, ")")
+			readme := readFile(t, filepath.Join(folder, page))
 			var headings []string
 			textByHeading := map[string]string{}
 			for _, section := range strings.Split(readme, "\n## ")[1:] {
@@ -133,7 +135,7 @@ func TestReadmesHaveTheExampleAndAllSections(t *testing.T) {
 				headings, textByHeading[heading] = append(headings, heading), text
 			}
 			if !slices.Equal(headings, readmeSections) && !slices.Equal(headings, slices.Concat(readmeSections, []string{"Details"})) {
-				t.Errorf("README.md has the sections %q, want %q and perhaps Details", headings, readmeSections)
+				t.Errorf("%s has the sections %q, want %q and perhaps Details", page, headings, readmeSections)
 			}
 			for heading, want := range map[string]string{
 				"Example":           readFile(t, filepath.Join(folder, "example.toml")),

@@ -1,4 +1,4 @@
-// Command scale measures the daemon with many open watches, beside a real Prometheus from PATH. See docs/reference/measurements.md.
+// Command scale measures the daemon with many open watches, beside a real Prometheus from PATH. See docs/reference/benchmarks.md.
 //
 // All deployments are announced at once, 1,000 a second. Each line of the output measures one thing:
 //   - intake: the time until every deployment has a watch

@@ -13,11 +13,11 @@ const repositoryRoot = "../../../"
 
 func TestTheReferenceHasEveryGuardWithItsTopic(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(repositoryRoot + "docs/reference/judging.md")
+	page, err := os.ReadFile(repositoryRoot + "docs/reference/guards.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Guards\n")
+	_, section, _ := strings.Cut(string(page), "# Guards\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	topics := map[Name]string{}
 	rowWithOptionalTopic := regexp.MustCompile(`(?m)^\| ([a-z][^|]*) \|(?: ([^|]+) \|)?[^|\n]+\|[^|\n]+\|$`)

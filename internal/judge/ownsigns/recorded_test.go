@@ -17,7 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
-var recordings = flag.String("recordings", "", "the folder with servers and log-counts, for the figures of docs/reference/measurements.md")
+var recordings = flag.String("recordings", "", "the folder with servers and log-counts, for the figures of docs/reference/benchmarks.md")
 
 // readRecording leaves out the header.
 func readRecording(t *testing.T, name string) [][]string {

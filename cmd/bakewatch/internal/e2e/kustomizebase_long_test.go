@@ -15,7 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/testkit/manual"
 )
 
-// The test follows configs/kubernetes/README.md. Then it does the kubelet's part: it runs a daemon for each pod.
+// The test follows docs/reference/kustomize.md. Then it does the kubelet's part: it runs a daemon for each pod.
 func TestKustomizeBaseRunsAndItsServiceFollowsTheActiveReplica(t *testing.T) {
 	t.Parallel()
 	needHelm(t)
@@ -62,7 +62,7 @@ func followKubernetesGuide(t *testing.T, cluster *kubetest.Cluster) {
 		rollback = [{ use = "cluster", with = { namespace = "shop" } }]
 		authority = [{ decide = "notify" }]
 		notify.page = ["log"]`)
-	for _, block := range manual.ParsePage("", readTestFile(t, repositoryRoot+"/configs/kubernetes/README.md")).Blocks {
+	for _, block := range manual.ParsePage("", readTestFile(t, repositoryRoot+"/docs/reference/kustomize.md")).Blocks {
 		switch block.Info {
 		case "yaml kustomization":
 			testkit.WriteFile(t, filepath.Join(folder, "kustomization.yaml"), block.Text)

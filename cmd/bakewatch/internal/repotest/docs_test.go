@@ -25,7 +25,10 @@ const repositoryRoot = "../../../.."
 func readGuidePages(t *testing.T) []manual.Page {
 	t.Helper()
 	pages := slices.DeleteFunc(manual.ReadPages(t, repositoryRoot), func(p manual.Page) bool {
-		return p.Path != repositoryRoot+"/README.md" && !strings.HasPrefix(p.Path, repositoryRoot+"/docs/")
+		name := strings.TrimPrefix(p.Path, repositoryRoot+"/")
+		hasFragments := strings.HasPrefix(name, "docs/rule-kinds/") || strings.HasPrefix(name, "docs/integrations/") // their packages test them
+		isGuide := name == "README.md" || strings.HasPrefix(name, "docs/")
+		return hasFragments || !isGuide
 	})
 	quickStart := pages[slices.IndexFunc(pages, func(p manual.Page) bool { return filepath.Base(p.Path) == "getting-started.md" })]
 	for i, page := range pages {
