@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -23,8 +24,13 @@ func NewChannelKind() rules.ComponentKind {
 	}
 }
 
+// pagerMark says that this kind of channel wakes people.
+type pagerMark = paging.PagerMark
+
 // Options are those of a [channel.NAME] with use = "alertmanager".
 type Options struct {
+	pagerMark
+
 	URL                 string               `toml:"url" json:"url,omitempty" doc:"Address of Alertmanager, such as http://alertmanager:9093, with its path prefix but without /api."`
 	ExtraLabels         map[string]string    `toml:"labels" json:"labels,omitempty" doc:"Labels to add to every alert, for routing. A value can contain $owner, $service, $environment and $namespace. An alert that has no such value lacks the label."`
 	NamesBySeverity     bool                 `toml:"name_by_severity" json:"name_by_severity,omitempty" doc:"Call warnings BakewatchRollbackWarning, and infos BakewatchRollbackInfo, so that stock inhibit rules let no service's critical alert mute them. Default: true in edition 2027."`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -26,8 +27,13 @@ func NewChannelKind() rules.ComponentKind {
 	}
 }
 
+// pagerMark says that this kind of channel wakes people.
+type pagerMark = paging.PagerMark
+
 // Options are those of a [channel.NAME] with use = "pagerduty".
 type Options struct {
+	pagerMark
+
 	RoutingKeyFile    string               `toml:"routing_key_file" json:"routing_key_file,omitempty" doc:"Integration key (Events API v2)."`
 	RoutingKeyEnv     string               `toml:"routing_key_env" json:"routing_key_env,omitempty" doc:"Integration key (Events API v2)."`
 	EventsURL         string               `toml:"url" json:"url,omitempty" doc:"Events API. In the EU: https://events.eu.pagerduty.com/v2/enqueue."`

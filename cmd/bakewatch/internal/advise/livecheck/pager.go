@@ -6,11 +6,15 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// pagerKinds are the kinds of channels that exist to wake people.
-var pagerKinds = []string{"alertmanager", "pagerduty"}
+// isPager reports whether the channel's kind exists to wake people.
+func isPager(channel configs.ChannelOrExecutorConfig) bool {
+	_, wakesPeople := channel.Options.(paging.PagerOptions)
+	return wakesPeople
+}
 
 // NoteRouting says where a plan's messages may not go where its author expects. It needs no server.
 func NoteRouting(d *configs.DaemonConfig, p rules.Plan) (notes []Finding) {
@@ -32,12 +36,12 @@ func listPagers(d *configs.DaemonConfig) []string {
 	if len(pagers) > 0 {
 		return slices.Compact(pagers)
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Channels)), func(name string) bool { return !slices.Contains(pagerKinds, d.Channels[name].Kind.Name) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.Channels)), func(name string) bool { return !isPager(d.Channels[name]) })
 }
 
 // reachesPager takes any channel for one that the plan lists under page, except for the log.
 func reachesPager(d *configs.DaemonConfig, p rules.Plan) bool {
-	isPager := func(name string) bool { return slices.Contains(pagerKinds, d.Channels[name].Kind.Name) }
+	namesPager := func(name string) bool { return isPager(d.Channels[name]) }
 	isReal := func(name string) bool { return name != configs.LogChannelName }
-	return slices.ContainsFunc(p.NotificationChannels.PagingChannels, isReal) || slices.ContainsFunc(p.NotificationChannels.ChatChannels, isPager)
+	return slices.ContainsFunc(p.NotificationChannels.PagingChannels, isReal) || slices.ContainsFunc(p.NotificationChannels.ChatChannels, namesPager)
 }
