@@ -1,4 +1,4 @@
-# Publishes what make dist builds. Start it by hand on the commit of a release; see "Making a release" in CONTRIBUTING.md.
+# Publishes what make dist builds. Start it by hand on the commit of a release; see "Making a release" in tools/dist/RELEASING.md.
 name: Release
 on: workflow_dispatch
 

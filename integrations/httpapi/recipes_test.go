@@ -26,7 +26,7 @@ import (
 
 const recordedToken = "bakewatch:s3cret-t0ken"
 
-// recording is a file in testdata: see the README's "Adding a recipe".
+// recording is a file in testdata: see "Adding a recipe for an HTTP API" in integrations/README.md.
 type recording struct {
 	Authorization string
 	Parameters    map[string]any

@@ -86,7 +86,7 @@ func checkRelease(recording string) error {
 		}
 	}
 	if len(breaks) > 0 {
-		return fmt.Errorf("%s\nthis breaks the Go API of %s; see \"What is released\" in CONTRIBUTING.md", strings.Join(breaks, "\n"), commit)
+		return fmt.Errorf("%s\nthis breaks the Go API of %s; see \"What is released\" in tools/dist/RELEASING.md", strings.Join(breaks, "\n"), commit)
 	}
 	fmt.Printf("%d packages are compatible with %s\n", len(r.files), commit)
 	return nil

@@ -36,7 +36,7 @@ func skipIfMissing(t *testing.T, err error) {
 	case err != nil && os.Getenv("CI") != "":
 		t.Fatal(err)
 	case err != nil:
-		t.Skipf("%v: see CONTRIBUTING.md", err)
+		t.Skipf("%v: see README.md in this folder", err)
 	}
 }
 

@@ -121,7 +121,7 @@ func (s surface) expectAllOf(t *testing.T, list string) {
 	t.Helper()
 	for _, line := range readReleasedList(t, list) {
 		if !s[line] && !s[movedDeclarations.Replace(line)] {
-			t.Errorf("testdata/released/*/%s: %q is gone; see \"What is released\" in CONTRIBUTING.md", list, line)
+			t.Errorf("testdata/released/*/%s: %q is gone; see \"What is released\" in tools/dist/RELEASING.md", list, line)
 		}
 	}
 }

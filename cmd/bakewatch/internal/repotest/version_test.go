@@ -45,6 +45,6 @@ func TestChangelogBeginsWithTheReleasesVersion(t *testing.T) {
 	testkit.StopOn(t, err)
 	newest := regexp.MustCompile(`(?m)^## (.*)\n+(This release is commit)?`).FindStringSubmatch(string(changelog))
 	if newest == nil || newest[1] != version.Release || newest[2] != "" {
-		t.Errorf("the changelog begins with %q, but this source leads to %s; see \"Making a release\" in CONTRIBUTING.md", newest, version.Release)
+		t.Errorf("the changelog begins with %q, but this source leads to %s; see \"Making a release\" in tools/dist/RELEASING.md", newest, version.Release)
 	}
 }
