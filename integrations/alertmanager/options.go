@@ -24,12 +24,9 @@ func NewChannelKind() rules.ComponentKind {
 	}
 }
 
-// pagerMark says that this kind of channel wakes people.
-type pagerMark = paging.PagerMark
-
 // Options are those of a [channel.NAME] with use = "alertmanager".
 type Options struct {
-	pagerMark
+	_ paging.PagerMark
 
 	URL                 string               `toml:"url" json:"url,omitempty" doc:"Address of Alertmanager, such as http://alertmanager:9093, with its path prefix but without /api."`
 	ExtraLabels         map[string]string    `toml:"labels" json:"labels,omitempty" doc:"Labels to add to every alert, for routing. A value can contain $owner, $service, $environment and $namespace. An alert that has no such value lacks the label."`

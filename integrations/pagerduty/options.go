@@ -27,12 +27,9 @@ func NewChannelKind() rules.ComponentKind {
 	}
 }
 
-// pagerMark says that this kind of channel wakes people.
-type pagerMark = paging.PagerMark
-
 // Options are those of a [channel.NAME] with use = "pagerduty".
 type Options struct {
-	pagerMark
+	_ paging.PagerMark
 
 	RoutingKeyFile    string               `toml:"routing_key_file" json:"routing_key_file,omitempty" doc:"Integration key (Events API v2)."`
 	RoutingKeyEnv     string               `toml:"routing_key_env" json:"routing_key_env,omitempty" doc:"Integration key (Events API v2)."`

@@ -1,11 +1,5 @@
 package paging
 
-// PagerOptions are the options of a kind of channel that exists to wake people. They embed PagerMark.
-type PagerOptions interface {
-	wakesPeople()
-}
-
-// PagerMark implements PagerOptions. Released options embed it under an unexported alias, so that they gain no name.
+// PagerMark marks the options of a kind of channel that exists to wake people. They have a field of this type,
+// named _. A method would become part of their released API.
 type PagerMark struct{}
-
-func (PagerMark) wakesPeople() {}

@@ -2,6 +2,7 @@ package livecheck
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs"
@@ -10,10 +11,18 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// isPager reports whether the channel's kind exists to wake people.
+// isPager reports whether the channel's options have a paging.PagerMark. An unknown channel has no options.
 func isPager(channel configs.ChannelOrExecutorConfig) bool {
-	_, wakesPeople := channel.Options.(paging.PagerOptions)
-	return wakesPeople
+	options := reflect.Indirect(reflect.ValueOf(channel.Options))
+	if options.Kind() != reflect.Struct {
+		return false
+	}
+	for field := range options.Type().Fields() {
+		if field.Type == reflect.TypeFor[paging.PagerMark]() {
+			return true
+		}
+	}
+	return false
 }
 
 // NoteRouting says where a plan's messages may not go where its author expects. It needs no server.

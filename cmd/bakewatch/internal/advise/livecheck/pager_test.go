@@ -26,7 +26,7 @@ func TestAChannelIsAPagerIfItsOptionsSaySo(t *testing.T) {
 				t.Errorf("it is listed as a pager: %t", isListed)
 			}
 			var plan rules.Plan
-			plan.NotificationChannels.ChatChannels = []string{"ops", "unknown"}
+			plan.NotificationChannels.ChatChannels = []string{"unknown", "ops"}
 			if isReached := reachesPager(d, plan); isReached != c.wakesPeople {
 				t.Errorf("a plan that has it as its chat reaches a pager: %t", isReached)
 			}
