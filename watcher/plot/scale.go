@@ -2,6 +2,7 @@ package plot
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -10,10 +11,10 @@ import (
 // maxScaleLines keeps the scale in the background.
 const maxScaleLines = 3
 
-// scaleLevels returns two or three round values above low, up to high.
-func scaleLevels(low, high float64, unit quantity.Unit) (levels []float64) {
+// scaleLevels returns up to three round values above low, up to high. Only minStep makes them fewer than two.
+func scaleLevels(low, high, minStep float64, unit quantity.Unit) (levels []float64) {
 	written := sizeOfWrittenUnit(max(-low, high), unit)
-	step := roundUp((high-low)/written/(maxScaleLines+1)) * written
+	step := max(minStep, roundUp((high-low)/written/(maxScaleLines+1))*written)
 	const slack = 1e-9 // of a step, for the rounding of floats
 	first := math.Floor(low/step+slack) + 1
 	for i := range maxScaleLines {
@@ -60,8 +61,12 @@ func (p Plot) scaleLines(toY func(float64) float64) (lines []scaleLine) {
 	}
 	low, high := p.valueRange()
 	unit := quantity.Unit(p.curve.Unit)
+	minStep := 0.0
+	if p.isCount() {
+		minStep = 1
+	}
 	below := ""
-	for _, level := range scaleLevels(low, high, unit) {
+	for _, level := range scaleLevels(low, high, minStep, unit) {
 		text, _, _ := strings.Cut(quantity.FormatLimit(level, unit), " ") // the curve's label has the rest of the unit
 		isAtLimit := p.curve.Limit != nil && math.Abs(toY(*p.curve.Limit)-toY(level)) < textSize+3
 		if text != below && !isAtLimit {
@@ -70,6 +75,16 @@ func (p Plot) scaleLines(toY func(float64) float64) (lines []scaleLine) {
 		below = text
 	}
 	return lines
+}
+
+// isCount goes by the values and the limit, because counts have no unit, and a query may count things too.
+func (p Plot) isCount() bool {
+	points := slices.Concat(p.valueLine()...)
+	if p.curve.Limit != nil {
+		points = append(points, point{y: *p.curve.Limit})
+	}
+	hasFraction := slices.ContainsFunc(points, func(at point) bool { return at.y != math.Trunc(at.y) })
+	return quantity.Unit(p.curve.Unit) == quantity.UnitNone && !hasFraction
 }
 
 // drawScaleLines comes before the curves, so that they lie on top.

@@ -33,7 +33,7 @@ func TestScaleHasTwoOrThreeLevelsWithinTheCurves(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		high := math.Pow(10, rapid.Float64Range(-6, 12).Draw(t, "exponent"))
 		unit := rapid.SampledFrom([]quantity.Unit{quantity.UnitRatio, quantity.UnitBytes, quantity.UnitPerPodSecond}).Draw(t, "unit")
-		if levels := scaleLevels(0, high, unit); len(levels) < 2 || levels[0] <= 0 || levels[len(levels)-1] > 1.001*high {
+		if levels := scaleLevels(0, high, 0, unit); len(levels) < 2 || levels[0] <= 0 || levels[len(levels)-1] > 1.001*high {
 			t.Fatal(levels)
 		}
 	})
