@@ -18,6 +18,9 @@ var header = []string{
 	"degraded_seconds", "degraded_or_more", "detect_seconds", "restore_seconds", "failed_requests", "failed_or_more", "problem",
 }
 
+// ByteOrderMark at the start of a file makes Excel read it as UTF-8. Many other programs take it for a part of the first column's name.
+const ByteOrderMark = "\uFEFF"
+
 // WriteCSV writes a row for each release. A figure that wasn't measured is empty.
 func WriteCSV(w io.Writer, releases []*report.Release, zone *time.Location) error {
 	table := csv.NewWriter(w)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -103,6 +104,9 @@ func (d *Dashboard) buildReleasesCSV(r pageRequest) (page, error) {
 			return page{}, err
 		}
 		var table bytes.Buffer
+		if list.view.Get("bom") == "1" {
+			table.WriteString(releasetable.ByteOrderMark)
+		}
 		err = releasetable.WriteCSV(&table, list.releases, r.now.Location())
 		return page{csv: table.Bytes()}, err
 	})
@@ -111,6 +115,9 @@ func (d *Dashboard) buildReleasesCSV(r pageRequest) (page, error) {
 	}
 	return built, err
 }
+
+// spreadsheetPath asks for the byte order mark, which programs that read the plain address don't expect.
+func spreadsheetPath(query url.Values) string { return view{"releases.csv", query}.With("bom", "1") }
 
 // releaseList has the releases that an address asks for, in its order.
 type releaseList struct {
@@ -194,7 +201,7 @@ func isHash(text string) bool { return strings.Trim(text, digits+"abcdef") == ""
 
 func (list *releaseList) newPage(now time.Time) releasesPage {
 	v := list.view
-	p := releasesPage{View: v, Headers: list.headers, HasReleases: len(list.isTeam) > 0, CSVPath: view{"releases.csv", v.query}.With(), Chips: listPeriodChips(v, now)}
+	p := releasesPage{View: v, Headers: list.headers, HasReleases: len(list.isTeam) > 0, CSVPath: spreadsheetPath(v.query), Chips: listPeriodChips(v, now)}
 	list.isOutcome[outcomeBad] = true
 	p.Choices = []choice{v.newTeamChoice(list.isTeam), v.newChoice("environment", "All environments", list.isEnvironment), v.newChoice("outcome", "All outcomes", list.isOutcome)}
 	newLine := func(r *report.Release) releaseLine {

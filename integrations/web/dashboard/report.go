@@ -27,8 +27,9 @@ type reportPage struct {
 	Since         string
 	Periods       []string
 	Choices       []choice
-	// Listed leads to the same releases as a table, and CSV to them as a file.
-	Listed, CSV view
+	// Listed leads to the same releases as a table, and CSVPath to them as a file.
+	Listed  view
+	CSVPath string
 
 	Opening   headline
 	Charts    []barChart
@@ -77,7 +78,7 @@ func newReportPage(r report.Report, query url.Values, pageSize int) reportPage {
 	deployments := r.ListDeployments()
 	same := url.Values{"service": {r.Service}, "environment": {r.Environment}, "owner": {r.Owner}, "from": {r.From.Format(time.DateOnly)}}
 	p := reportPage{
-		Report: r, ListsAll: query.Has("all"), Listed: view{"releases", same}, CSV: view{"releases.csv", same},
+		Report: r, ListsAll: query.Has("all"), Listed: view{"releases", same}, CSVPath: spreadsheetPath(same),
 		Since: cmp.Or(query.Get("since"), rules.Duration(report.DefaultPeriod).String()), Periods: []string{"7d", "30d", "90d", "365d"},
 		Opening: describePayoff(deployments), Bars: tallyPeriods(deployments, r.From, r.To), Teams: tallyTeams(deployments), Costliest: listCostliest(deployments, r.To),
 	}

@@ -83,6 +83,20 @@ func TestReleasesAreFilteredSortedAndSearched(t *testing.T) {
 	}
 }
 
+func TestLinkedCSVHasTheMarkThatExcelNeeds(t *testing.T) {
+	h := newFleetTest(t)
+	linkPattern := regexp.MustCompile(`href="([^"]*)">CSV<`)
+	for _, path := range []string{"/releases", "/releases?owner=pay&page=2", "/report"} {
+		link := html.UnescapeString(linkPattern.FindStringSubmatch(h.get(path))[1])
+		if table := h.get("/" + link); !strings.HasPrefix(table, "\xef\xbb\xbfwatch,") {
+			t.Errorf("%s begins with %.10q", link, table)
+		}
+	}
+	if table := h.get("/releases.csv"); !strings.HasPrefix(table, "watch,") {
+		t.Errorf("programs get %.10q", table)
+	}
+}
+
 func TestServicesAreFilteredSortedAndSearched(t *testing.T) {
 	h := newFleetTest(t)
 	h.ForecastLanes = func(context.Context, []rules.LaneID) map[rules.LaneID]*watcher.Protection {
@@ -138,7 +152,7 @@ func TestReportCountsByWeekAndTeam(t *testing.T) {
 		">pay</a></th><td>3</td><td>1</td><td>1</td>", "Not known: Lead time for changes, ",
 	)
 	h.expectRows("/report", "6 3")
-	h.expectPage("/report?owner=pay", "<h1>3 releases, 1 was bad.", "releases.csv?environment=production&amp;from=2026-05-01&amp;owner=pay")
+	h.expectPage("/report?owner=pay", "<h1>3 releases, 1 was bad.", "releases.csv?bom=1&amp;environment=production&amp;from=2026-05-01&amp;owner=pay")
 	h.expectPage("/report?since=3d", "Releases each day")
 	if strings.Contains(h.get("/report"), `class="unknown"`) {
 		t.Error("a figure that isn't known has a tile")
