@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,10 @@ type laneStatus struct {
 	isOpen  bool
 }
 
-var statusNotDeployed = laneStatus{state: state{"quiet", "Not deployed yet"}, urgency: urgencyNotDeployed}
+var (
+	statusNotDeployed = laneStatus{state: state{"quiet", "Not deployed yet"}, urgency: urgencyNotDeployed}
+	statusNotWatched  = laneStatus{state: state{"quiet", "Not watched"}, urgency: urgencyAtRest}
+)
 
 // NeedsAttention is false for a release that is rolled back and has recovered.
 func (s laneStatus) NeedsAttention() bool { return s.urgency <= urgencyDoubtful }
@@ -49,9 +53,9 @@ func (s *serviceList) describeLane(l *report.LaneHistory) laneStatus {
 	if present.OpenWatch != nil {
 		return describeOpenWatch(newShownWatch(*present.OpenWatch, s.now), newest)
 	}
-	status := describeLastRelease(newest, s.now)
+	status := describeLastRelease(l, s.now)
 	if l.Ledger.History().Expected().IsUnwatched && status.Icon == "passed" {
-		status = describeLastRelease(nil, s.now)
+		status = statusNotWatched
 	}
 	if _, isLeftBroken := s.problems[l.ID]; isLeftBroken {
 		status.urgency = urgencyBroken
@@ -95,14 +99,15 @@ func describeHarm(e rules.Evaluation) string {
 }
 
 // describeLastRelease is also all that a standby knows about an open watch.
-func describeLastRelease(r *report.Release, now time.Time) laneStatus {
+func describeLastRelease(l *report.LaneHistory, now time.Time) laneStatus {
+	r := l.NewestRelease()
 	if r == nil {
-		return laneStatus{state: state{"quiet", "Not watched"}, urgency: urgencyAtRest}
+		return statusNotWatched
 	}
 	s := laneStatus{state: state{chooseReleaseIcon(r), r.State().Word}, WatchSeq: r.WatchSeq, urgency: urgencyAtRest, isOpen: r.Outcome == ""}
 	switch {
 	case !s.isOpen:
-		s.Detail = " " + formatDuration(now.Sub(r.DeployedAt)) + " ago"
+		s.Detail = describeAge(l.Ledger, r, now)
 	case r.IsAsking():
 		s.urgency = urgencyAsks
 	case r.IsBreachedNow(), r.HasFailed():
@@ -111,6 +116,35 @@ func describeLastRelease(r *report.Release, now time.Time) laneStatus {
 		s.urgency = urgencyBaking
 	}
 	return s
+}
+
+// describeAge continues the word for a release's outcome. If the time of that isn't known, it says that it gives the deployment's.
+func describeAge(ledger watcher.Ledger, r *report.Release, now time.Time) string {
+	if at := findOutcomeTime(ledger, r); !at.IsZero() {
+		return " " + formatDuration(now.Sub(at)) + " ago"
+	}
+	return ", deployed " + formatDuration(now.Sub(r.DeployedAt)) + " ago"
+}
+
+// findOutcomeTime returns zero for an outcome that isn't the watch's own, such as a false alarm that was reported later.
+func findOutcomeTime(ledger watcher.Ledger, r *report.Release) time.Time {
+	seq := cmp.Or(r.ReopenedAsWatchSeq, r.WatchSeq)
+	i := slices.IndexFunc(ledger.PastWatches, func(p watcher.PastWatch) bool { return p.WatchSeq == seq })
+	if i < 0 {
+		return time.Time{}
+	}
+	past := ledger.PastWatches[i]
+	atEndOfWatch := report.Release{Outcome: past.Outcome}
+	if atEndOfWatch.State() != r.State() {
+		return time.Time{}
+	}
+	// A watch ends some minutes after its rollback, when the recovery has been checked.
+	live := ledger.History().Expected()
+	isTargetLive := past.Outcome == watcher.OutcomeRolledBack && live.Version == past.AttemptedRollbackTarget
+	if isTargetLive && live.From.After(past.OpenedAt) && live.From.Before(past.ClosedAt) {
+		return live.From
+	}
+	return past.ClosedAt
 }
 
 // badOutcome says in a word or two what a bad release would lead to.

@@ -28,6 +28,7 @@ type servicePage struct {
 	OtherLanes       []otherLane
 	HasMoreLanes     bool
 	Questions        []watchBanner // of all lanes
+	Watch            *watchLine    // nil: the lane has no open watch
 	Week             *weekSection
 	Live             []liveVersion
 	Doubts           []string // about what is live
@@ -39,6 +40,14 @@ type servicePage struct {
 	NewLane          *rules.LaneID // if the service was renamed
 	Protection       *watcher.Protection
 	RollbackOffer    *watcher.RollbackOffer
+}
+
+// watchLine is the state of a lane's open watch.
+type watchLine struct {
+	laneStatus
+	Version        string
+	RollbackTarget string // empty: it has none, or this replica doesn't know it
+	HasBanner      bool   // it is among the page's Questions
 }
 
 type otherLane struct {
@@ -120,6 +129,7 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 		if l.Lane != p.LaneID {
 			continue
 		}
+		p.showOpenWatch(l.OpenWatch, r.now)
 		if l.RenamedTo != "" {
 			p.NewLane = &rules.LaneID{Service: l.RenamedTo}
 		}
@@ -130,10 +140,22 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 	}
 }
 
+// showOpenWatch replaces what the history says, which may be a moment behind.
+func (p *servicePage) showOpenWatch(w *watcher.WatchView, now time.Time) {
+	p.Watch = nil
+	if w != nil {
+		status := describeOpenWatch(newShownWatch(*w, now), nil)
+		p.Watch = &watchLine{laneStatus: status, Version: w.Version, RollbackTarget: w.RollbackTarget, HasBanner: w.Question != nil}
+	}
+}
+
 func (p *servicePage) showLane(l *report.LaneHistory, now time.Time) {
 	shown := lastOf(l.Releases, releasesPerStrip)
 	p.LaneID, p.Live, p.Doubts, p.Strip = l.ID, listLiveVersions(l, now), listLiveDoubts(l), newReleaseStrip(shown, now)
 	p.Drift = newDriftTable(l.Ledger.PastWatches, now)
+	if status := describeLastRelease(l, now); status.isOpen {
+		p.Watch = &watchLine{laneStatus: status, Version: l.NewestRelease().Version}
+	}
 	unexplained := slices.Clone(l.Ledger.QuarantinedVersions)
 	p.QuarantinedCount = len(unexplained)
 	for _, r := range slices.Backward(l.Releases) {
