@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/internal/testkit"
@@ -113,5 +114,45 @@ func (b *browserTab) expectNoSidewaysScrolling() {
 	b.Helper()
 	if excess := evaluateInBrowser[int](b, "document.documentElement.scrollWidth - document.documentElement.clientWidth"); excess > 0 {
 		b.Errorf("%s is %d px too wide", runInBrowser(b, chromedp.Location()), excess)
+	}
+}
+
+func TestBrowserAppliesAFiltersChoiceAtOnce(t *testing.T) {
+	s, b := startDashboard(t)
+	const list = "select[name=environment]"
+	for _, path := range []string{"", "services", "releases"} {
+		b.open(s.url + path)
+		b.waitUntil(pageShows(list))
+		b.runScript(`{ // as if chosen from the open list, which is no part of the page
+			const list = document.querySelector("` + list + `");
+			list.focus();
+			list.value = "africa";
+			list.dispatchEvent(new Event("change", { bubbles: true }));
+		}`)
+		b.waitUntil(`location.search.includes("environment=africa") && ` + pageShows(list+":focus"))
+
+		b.runScript("window.isSamePage = true")
+		b.do(chromedp.KeyEvent(kb.ArrowDown), chromedp.KeyEvent(kb.ArrowDown))
+		b.expect(`window.isSamePage && document.activeElement.value === "asia"`)
+		b.do(chromedp.KeyEvent(kb.Enter))
+		b.waitUntil(`location.search.includes("environment=asia")`)
+	}
+}
+
+func TestBrowserShowsWholeNamesInLists(t *testing.T) {
+	t.Parallel()
+	b := startBrowser(t)
+	home := b.openDemoWithQuestion()
+	for _, path := range []string{"services", "releases", "plans", "report"} {
+		b.open(home + path)
+		for _, width := range []int64{1440, 1024} {
+			b.do(chromedp.EmulateViewport(width, 900))
+			b.expectNoSidewaysScrolling()
+			cut := evaluateInBrowser[[]string](b, `[...document.querySelectorAll(".list :is(.name, .team, .in, .version, .environment, .by, .outcome)")]
+				.filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.innerText)`)
+			if len(cut) > 0 {
+				b.Errorf("%s at %d px cuts %d names, such as %q", path, width, len(cut), cut[0])
+			}
+		}
 	}
 }
