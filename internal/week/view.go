@@ -1,6 +1,7 @@
-// Package week has the types for the last week on a service's page. It reads and draws nothing.
+// Package week has the types for what a service's page shows from Prometheus: its last week, and the versions that run.
+// It reads and draws nothing.
 //
-// Start reading at View. Package weekcache fills it.
+// Start reading at View. Package weekcache fills it, and versioncache fills SeenVersions.
 package week
 
 import (

@@ -71,6 +71,8 @@ type Sources struct {
 	FindLogErrors func(watch uint64, loggedInPerson string) (f logpattern.Finding, hasWholeLines bool)
 	// ShowWeek returns what is known of a lane's last week. It may start a read only if a person has opened the page. It is optional.
 	ShowWeek func(id rules.LaneID, isOpened bool) week.View
+	// FindSeenVersions returns what Prometheus says of lanes without a release. Their environment may be empty. It is optional.
+	FindSeenVersions func([]rules.LaneID) map[rules.LaneID]week.SeenVersions
 	// ListRefusals returns the events that were refused lately, the newest first. It is optional.
 	ListRefusals func() []Mistake
 	// History must be fed with the journal's entries.

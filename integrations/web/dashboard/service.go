@@ -31,7 +31,8 @@ type servicePage struct {
 	Watch            *watchLine    // nil: the lane has no open watch
 	Week             *weekSection
 	Live             []liveVersion
-	Doubts           []string // about what is live
+	Seen             *seenVersions // only while no version is known to be live
+	Doubts           []string      // about what is live
 	Strip            releaseStrip
 	Drift            driftTable
 	Versions         []versionRow
@@ -82,6 +83,9 @@ func (d *Dashboard) buildServicePage(r pageRequest) (page, error) {
 	})
 	if p, isBuilt := built.content.(servicePage); isBuilt {
 		p.Protection = d.forecastPromptly(r, p.LaneID)
+		if len(p.Live) == 0 && p.FeatureFlag == "" {
+			p.Seen = d.findSeenVersions(p.LaneID)[p.LaneID]
+		}
 		if d.OfferRollback != nil {
 			p.RollbackOffer = d.OfferRollback(r.Context(), p.LaneID)
 		}

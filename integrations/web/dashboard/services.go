@@ -74,7 +74,9 @@ func (d *Dashboard) buildServicesPage(r pageRequest) (page, error) {
 	})
 	if built.templateName == "services" {
 		d.addBadOutcomes(r.Context(), list.rows)
-		built.content = list.newPage()
+		content := list.newPage()
+		d.addSeenVersions(content.Rows, list.view.Get("environment"))
+		built.content = content
 	}
 	return built, err
 }

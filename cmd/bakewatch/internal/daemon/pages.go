@@ -22,7 +22,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/internal/release"
-	"github.com/bakewatch/bakewatch/internal/week/weekcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -36,7 +35,7 @@ type pages struct {
 	journal       *nats.Journal
 	partition     *partition.Member
 	history       *dashboard.History
-	weeks         *weekcache.Cache
+	weeks         pageCaches
 	byPods        podselect.Sampler
 	role          *role
 	clock         *clock.Steady
@@ -61,6 +60,7 @@ func (g *pages) newDashboard() *dashboard.Dashboard {
 		FindLogErrors:    g.logs.FindErrors,
 		ListRefusals:     g.listRefusals,
 		ShowWeek:         g.showWeek,
+		FindSeenVersions: g.findSeenVersions,
 		History:          g.history,
 		Now:              func() time.Time { return g.clock.Now().Local() },
 	})
