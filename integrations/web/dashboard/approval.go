@@ -58,7 +58,7 @@ func buildApprovalPage(r pageRequest, c *watcher.Candidate) page {
 		}
 	}
 	if r.viewer.OnlyQuestion != 0 && p.QuestionSeq == 0 {
-		p.States = append(p.States, "The question that this link answers is closed.")
+		p.States = append(p.States, "The approval request for this link is closed.")
 	}
 	if c.Override != nil && r.now.Before(c.Override.ExpiresAt) {
 		p.States = append(p.States, c.Override.DescribeState())

@@ -52,7 +52,7 @@ func (d *Dashboard) buildFalseAlarmPage(r pageRequest) (page, error) {
 func (w *shownWatch) describeFalseAlarmReport() []string {
 	lines := []string{
 		w.Headline().Sentence + ".",
-		"A report lifts any quarantine of " + w.Version + ", and counts against the rule. It deploys nothing, and you can’t take it back.",
+		"A report lifts any quarantine of " + w.Version + ", and counts against the rule. It deploys nothing, and you can’t undo it.",
 	}
 	if w.AwaitedPullRequest != "" {
 		lines = append(lines, "Bakewatch closes the pull request of the rollback.")

@@ -51,7 +51,7 @@ func TestFalseAlarmIsOfferedFromTheEndOfTheWatchUntilItIsReported(t *testing.T) 
 			l.expectFalseAlarmOffer(t, watch, "ended", true)
 			l.expectTextsInOrder(t, path+"/wrong", "Report shop 2.4.0 as a false alarm?", "Why", "as ben")
 			unknown := l.fetchHTML(path+"/wrong", "")
-			if strings.Contains(unknown, "<form") || !strings.Contains(unknown, fmt.Sprint("bakewatch wrong ", watch)) {
+			if strings.Contains(unknown, "<form") || !strings.Contains(unknown, fmt.Sprint("bakewatch false-alarm ", watch)) {
 				t.Error("an unknown viewer gets a form, or no command")
 			}
 			if strings.Contains(l.fetchHTMLByPersonalLink(t, path), "/wrong") {

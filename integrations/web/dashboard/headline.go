@@ -133,7 +133,7 @@ func (w *shownWatch) describeRollback() string {
 	case w.State == stateVerifying && (w.RollbackResult == nil || w.RollbackResult.Proposal.State == ""):
 		return w.serviceAndFlag() + " is back on " + w.RollbackTarget
 	}
-	return w.serviceAndFlag() + " goes back to " + w.RollbackTarget
+	return w.serviceAndFlag() + " is being rolled back to " + w.RollbackTarget
 }
 
 // describeSymptom returns "checkout 2.4.0 fails 4.1% of requests" or "checkout 2.4.0: 6 restarts".

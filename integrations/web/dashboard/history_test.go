@@ -134,7 +134,7 @@ func TestThousandsOfServicesAndPlansAreSearchedAndPaged(t *testing.T) {
 	h.plans.StaleFiles = []string{"s1999.toml"}
 	h.expectPage("/services?q=S1&page=2", "101 to 200 of 1,000", "s1150", `href="services?page=3&amp;q=S1"`)
 	h.expectPage("/releases?sort=name&page=20", "1,901 to 2,000 of 2,000", "s1999")
-	h.expectPage("/plans", "2,000 mistakes", "s1999", "The file is broken")
+	h.expectPage("/plans", "2,000 mistakes", "s1999", "The file is invalid")
 	h.expectPage("/plans?service=s1234", "1 mistake ", "s1234.toml:3:1")
 	h.plans.Unprotected = []Mistake{{Place: "Deployment shop/web", Message: "<b>"}, {Place: "Deployment eu/web"}}
 	h.expectPage("/plans?q=shop", "not protected: 1", "shop/web", "&lt;b&gt;")

@@ -29,7 +29,7 @@ func TestNowSaysWhatIsWrongWhatHappensWhenAndWhatToPress(t *testing.T) {
 		"8 min 24 s left to answer", "Without an answer by 02:10, 2.4.0 stays live.", "Roll back to 2.3.9", "Keep 2.4.0", "I’m looking",
 		"basket 2.4.0 fails", "In progress 2", "mail 2.4.0", "Too little traffic", "accounts 2.4.0", "Healthy so far", "Ended in the last 24 hours 4")
 	for _, filter := range []string{"q=MAIL", "owner=team-m&environment=production"} {
-		f.expectTextsInOrder(t, "/?"+filter, "Questions that your filter hides: 2", "In progress 1", "mail 2.4.0")
+		f.expectTextsInOrder(t, "/?"+filter, "Approval requests that your filter hides: 2", "In progress 1", "mail 2.4.0")
 	}
 	f.expectTextsInOrder(t, "/?environment=staging", "No deployment in progress matches your filter")
 }

@@ -36,7 +36,7 @@ func newWatchBanner(w *shownWatch, r pageRequest, lanes []watcher.LaneView) watc
 	if only := r.viewer.OnlyQuestion; only != 0 {
 		b.VotePath = "." + r.URL.EscapedPath()
 		if w.Question == nil || w.Question.QuestionSeq != only {
-			b.VoteNotes = []string{"The question that this link answers is closed."}
+			b.VoteNotes = []string{"The approval request for this link is closed."}
 			if w.Question != nil {
 				b.VoteNotes = append(b.VoteNotes, "A newer one is open. To answer it, use the link in the newest notification.")
 			}
@@ -208,5 +208,5 @@ func (w *shownWatch) describeTarget() string {
 	if target.Alternative == "" {
 		return target.Remark
 	}
-	return target.Remark + " To go back to " + target.Alternative + " instead: " + watcher.ChooseCommand(w.WatchSeq, w.Version, target.Alternative)
+	return target.Remark + " To roll back to " + target.Alternative + " instead: " + watcher.ChooseCommand(w.WatchSeq, w.Version, target.Alternative)
 }

@@ -112,7 +112,7 @@ func (d replayedDeployment) Outcome() string {
 	case !d.RollbackDecidedAt.IsZero():
 		return "A rollback that you didn’t make"
 	case !d.AskedAt.IsZero():
-		return "A question to on-call"
+		return "An approval request to on-call"
 	}
 	return "A notification"
 }

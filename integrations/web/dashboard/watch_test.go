@@ -28,7 +28,7 @@ func TestWatchPageTellsWhoDecidedEvenAfterTheLaneHasForgottenIt(t *testing.T) {
 		e.Attribution = rules.BreachAttribution{Cause: rules.CauseThisDeployment, Reasons: []string{"It began with the deployment."}}
 	})
 	l.apply(l.newVote("ana", authority.ChoiceRollBack))
-	l.expectTextsInOrder(t, path, "checkout goes back to 2.3.9")
+	l.expectTextsInOrder(t, path, "checkout is being rolled back to 2.3.9")
 	l.endRollback(actions.ResultDone)
 	for i := range 30 {
 		l.wait(time.Minute)
