@@ -79,9 +79,10 @@ GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
 THIRDPARTY ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/thirdparty
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 NODE_TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/node
+SITE_TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/site
 
 .DEFAULT_GOAL := help
-.PHONY: help version build dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories trial-release test-archive node-tools test-node test-node-short test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
+.PHONY: help version build dist-tools site dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories trial-release test-archive node-tools test-node test-node-short test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -92,10 +93,17 @@ version: ## Print the version of this checkout
 build: ## Build the static binary bin/bakewatch
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/bakewatch ./cmd/bakewatch
 
-dist: ## Build a release in dist/: archives, deb, rpm, image and chart (PLATFORMS=linux/amd64 builds one)
+dist-tools:
 	$(GO) -C tools/dist build -o ../../bin/dist .
+	tools/site/install '$(SITE_TOOLS)'
+
+site: dist-tools ## Build the manual with its search in site/, and fail on a dead link
+	PATH="$(SITE_TOOLS)/bin:$$PATH" bin/dist -site
+	@echo 'Open site/index.html'
+
+dist: dist-tools ## Build a release in dist/: archives, deb, rpm, image and chart (PLATFORMS=linux/amd64 builds one)
 	rm -rf dist
-	bin/dist -version '$(RELEASE)' -image '$(IMAGE)' -helm '$(HELM)' -env '$(DIST_ENV)' $(PLATFORMS)
+	PATH="$(SITE_TOOLS)/bin:$$PATH" bin/dist -version '$(RELEASE)' -image '$(IMAGE)' -helm '$(HELM)' -env '$(DIST_ENV)' $(PLATFORMS)
 
 dist-check: ## Try the release in dist/ on this Linux machine, without installing it
 	$(GO) -C tools/dist test -vet=off .

@@ -20,7 +20,7 @@ jobs:
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with: { go-version: 1.27.5, cache-dependency-path: "**/go.sum" }
 
-      # It gets Kubernetes.
+      # It gets Kubernetes, and the generator of the manual's site.
       - name: Get micromamba
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,7 +52,19 @@ func run() (err error) {
 	flag.StringVar(&r.image, "image", "", "where the image will be pushed, with its tag")
 	flag.StringVar(&r.helm, "helm", "", "a static helm for the image, instead of compiling the pinned one")
 	env := flag.String("env", "", "variables for the compiler")
+	isOnlySite := flag.Bool("site", false, "only build the manual's site, in "+siteFolder+"/")
 	flag.Parse()
+	checkout, err := readCheckout()
+	if err != nil {
+		return fmt.Errorf("run this in a Git checkout: %w", err)
+	}
+	r.manual, err = collectManual(checkout)
+	if err != nil {
+		return err
+	}
+	if *isOnlySite {
+		return writeSite(r.manual)
+	}
 	r.buildEnv = strings.Fields(*env)
 	if !versionPattern.MatchString(r.version) {
 		return fmt.Errorf("the version is %q: write it like 1.2.3 or 1.2.3-rc.1", r.version)
@@ -67,18 +80,14 @@ func run() (err error) {
 	if r.revision, r.time, err = readCommit(); err != nil {
 		return fmt.Errorf("build a release in a Git checkout: %w", err)
 	}
-	checkout, err := readCheckout()
-	if err != nil {
-		return err
-	}
-	r.manual, err = collectManual(checkout)
-	if err != nil {
-		return err
-	}
 	if r.scratch, err = os.MkdirTemp("", "bakewatch-dist"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(r.scratch)
+	if err := addSite(r.manual); err != nil {
+		return err
+	}
+	maps.Copy(r.manual, collectExamples(checkout))
 	if flag.NArg() == 0 {
 		return r.write(platforms)
 	}

@@ -13,6 +13,8 @@ import (
 // manualRoots are shipped whole, whether or not a page links to them.
 var manualRoots = []string{"README.md", "CHANGELOG.md", "LICENSE", "docs"}
 
+var exampleFolders = []string{"charts/", "configs/kubernetes/", "integrations/chat/recipes/"}
+
 var (
 	codeBlockPattern = regexp.MustCompile("(?ms)^[ \t]*```.*?^[ \t]*```")
 	linkPattern      = regexp.MustCompile(`\]\(([^)\s]+)|<[^<>]*\b(?:src|srcset|href)="([^"]+)"`)
@@ -44,6 +46,19 @@ func readCheckout() (tree, error) {
 	return checkout, nil
 }
 
+// collectExamples returns the files that people copy from the archive, whether or not a page links to them.
+func collectExamples(checkout tree) tree {
+	examples := tree{}
+	for name, f := range checkout {
+		isInFolder := slices.ContainsFunc(exampleFolders, func(folder string) bool { return strings.HasPrefix(name, folder) })
+		isExample := isInFolder || path.Base(name) == "example.toml"
+		if isExample && !isSource(name) {
+			examples[name] = f
+		}
+	}
+	return examples
+}
+
 // collectManual returns manualRoots and all that their links lead to, unchanged and in the checkout's layout.
 // Its error names every dead link.
 func collectManual(checkout tree) (tree, error) {
@@ -65,10 +80,6 @@ func collectManual(checkout tree) (tree, error) {
 				dead = append(dead, fmt.Errorf("%s: the link to %s is dead: %w", name, link, err))
 			}
 			queue = append(queue, names...)
-		}
-		// A README describes the files beside it, such as a chart or example.toml.
-		if path.Base(name) == "README.md" && name != "README.md" {
-			queue = append(queue, slices.DeleteFunc(checkout.namesAt(path.Dir(name)), isSource)...)
 		}
 	}
 	return manual, errors.Join(dead...)

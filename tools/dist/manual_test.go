@@ -13,7 +13,6 @@ func TestManualHoldsWhatItsLinksLeadTo(t *testing.T) {
 		"README.md": textFile("[a](chart/README.md#set-it-up) [b](plans/) [c](words.go) [d](https://example.com/x)\n" +
 			"<img src=\"logo.png\">\n```\n[e](code)\n```\n"),
 		"chart/README.md":           textFile("# Set it `up`\n[back](../README.md) [here](#set-it-up) [tool](../tool)"),
-		"chart/templates/role.yaml": {},
 		"docs/example/shop/main.go": {},
 		"docs/example/rollback.sh":  {mode: 0o755},
 		"logo.png":                  {},
@@ -22,7 +21,7 @@ func TestManualHoldsWhatItsLinksLeadTo(t *testing.T) {
 		"words.go":                  {},
 	}
 	checkout := shipped.under(".")
-	for _, name := range []string{"unlinked.md", "plans/load.go", "plans2/shop.toml", "chart/testdata/big.json"} {
+	for _, name := range []string{"unlinked.md", "plans/load.go", "plans2/shop.toml", "chart/values.yaml"} {
 		checkout[name] = file{}
 	}
 	manual, err := collectManual(checkout)
@@ -31,6 +30,14 @@ func TestManualHoldsWhatItsLinksLeadTo(t *testing.T) {
 	}
 	if manual["docs/example/rollback.sh"].mode != 0o755 {
 		t.Error("the script isn't executable")
+	}
+}
+
+func TestExamplesAreShippedWithoutALink(t *testing.T) {
+	want := []string{"charts/bakewatch/templates/role.yaml", "rules/up/example.toml"}
+	checkout := tree{want[0]: {}, want[1]: {}, "charts/chart_test.go": {}, "rules/up/testdata/example.toml": {}, "rules/up/notes.txt": {}}
+	if got := collectExamples(checkout).names(); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
