@@ -61,7 +61,8 @@ func (c Config) plotTrouble(ctx context.Context, t trouble) (plot.Past, error) {
 
 func isOfWholeService(curve rules.Curve, rule rules.RuleSpec) bool {
 	_, isOfRoute := phrase.CutRoute(curve.Title)
-	return curve.Title == "" || rule.Kind == "latency" && !isOfRoute
+	isLatencyOfAll := rule.Kind == "latency" && !isOfRoute
+	return curve.Title == "" || curve.Title == picture.RequestsTitle || isLatencyOfAll
 }
 
 // measureService returns no points unless the blaming rule is about errors or durations.

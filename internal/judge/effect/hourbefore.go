@@ -126,6 +126,8 @@ func (p *plottedCounts) level(c *rules.Curve, focus picture.Focus, quantile floa
 		return reading(buckets.Quantile(quantile))
 	case c.Title == percentile.MeanTitle:
 		return b.latency
+	case c.Title == picture.RequestsTitle:
+		return p.throughput
 	case c.Title != "":
 	case unit == quantity.UnitPerSecond:
 		return p.throughput

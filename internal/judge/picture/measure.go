@@ -48,3 +48,6 @@ func (m Measure) IsExact() bool {
 func (m Measure) IsLike(other Measure) bool {
 	return m == other || m.IsOfDurations() && other.IsOfDurations() || m.IsOfInstances() && other.IsOfInstances()
 }
+
+// RequestsTitle is that of the curve of the version's requests a second.
+const RequestsTitle = "Requests"

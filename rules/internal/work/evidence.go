@@ -30,6 +30,7 @@ type evidence struct {
 
 	served               float64         // by the version, since the deployment
 	recent               counting.Window // of the version's, the service's and the expected requests
+	fullSteps            int             // those after the one in which the version first served
 	busiest              float64         // the most requests a second in that window
 	ofService, ofVersion losses.Shortfall
 	idleBefore           losses.Tally
@@ -105,6 +106,9 @@ func (e *evidence) Focus() picture.Focus {
 }
 
 func (e *evidence) add(version, service float64) {
+	if e.served > 0 {
+		e.fullSteps++
+	}
 	if e.TellsVersionsApart || e.age() >= e.Interval {
 		e.served += version
 	}
@@ -176,6 +180,21 @@ func (e *evidence) sumRecent() (sum requestSums) {
 	var row [3]float64
 	e.recent.ForEachRow(row[:], func() { sum = requestSums{sum.version + row[0], sum.service + row[1], sum.expected + row[2]} })
 	return sum
+}
+
+// rateSinceStart is the version's recent rate, without the steps before it served and the one in which it began.
+func (e *evidence) rateSinceStart() float64 {
+	rowCount := int(e.recent.Duration(e.Interval) / e.Interval)
+	counted := min(rowCount, e.fullSteps)
+	var row [3]float64
+	sum, left := 0.0, rowCount
+	e.recent.ForEachRow(row[:], func() {
+		if left <= counted {
+			sum += row[0]
+		}
+		left--
+	})
+	return sum / float64(counted) / e.Interval.Seconds()
 }
 
 // Onset implements rules.OnsetDetector.

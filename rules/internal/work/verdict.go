@@ -30,6 +30,9 @@ func (e *evidence) evaluate() guard.Finding {
 	if e.isScraped {
 		result.MeasuredValue, result.Window = new(recent.version/window.Seconds()), rules.Duration(window)
 	}
+	if e.isScraped && e.fullSteps > 0 {
+		result.Figures = []rules.Figure{{Title: picture.RequestsTitle, Value: e.rateSinceStart(), Unit: unit, Comparisons: result.Comparisons, IsShownByDefault: true}}
+	}
 	if result.Verdict == rules.VerdictBreached && e.isScraped && e.losesItsShare(recent) {
 		result.Reason += " Other versions serve only their own share, so its requests are lost."
 	}

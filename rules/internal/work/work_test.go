@@ -1,9 +1,11 @@
 package work_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
@@ -31,4 +33,26 @@ func TestVersionMustDoTheUsualWork(t *testing.T) {
 		"idle like a bad version": {Scene: picturetest.Scene{Before: busy.Then(-2*time.Hour, idle), Version: idle, Periods: left}, Want: picturetest.Asks},
 		"night fell on a bad one": {Scene: picturetest.Scene{Before: night.Then(-16*time.Hour, busy), Version: night, Periods: sinceNoon, History: 25 * time.Hour}, Want: picturetest.Passes},
 	})
+}
+
+func TestPlotHasTheRealRateFromTheStart(t *testing.T) {
+	t.Parallel()
+	const rate, step = 20, picturetest.Interval
+	busy := picturetest.Failing(rate, 0)
+	scene := picturetest.Scene{Before: busy, Version: picturetest.Failing(0, 0).Then(2*step, picturetest.Failing(rate/4, 0)).Then(3*step, busy)}
+	rule, err := (&work.Options{Requests: "r"}).BuildRule(picturetest.Settings())
+	if err != nil {
+		t.Fatal(err)
+	}
+	e, _ := rule.NewEvidence(rules.Deployment{Version: "2", OccurredAt: picturetest.DeployedAt}).(*adapter.Evidence)
+	e.Judge.Learn(scene.Past())
+	var plotted []float64
+	for age := step; age <= 20*step; age += step {
+		for _, f := range e.Judge.Judge(scene.Step(age, step)).Figures {
+			plotted = append(plotted, f.Value)
+		}
+	}
+	if len(plotted) != 17 || slices.Min(plotted) != rate || slices.Max(plotted) != rate {
+		t.Errorf("it plots %v", plotted)
+	}
 }
