@@ -121,6 +121,7 @@ func TestBrowserAppliesAFiltersChoiceAtOnce(t *testing.T) {
 	s, b := startDashboard(t)
 	const list = "select[name=environment]"
 	for _, path := range []string{"", "services", "releases"} {
+		t.Log("on /" + path)
 		b.open(s.url + path)
 		b.waitUntil(pageShows(list))
 		b.runScript(`{ // as if chosen from the open list, which is no part of the page
@@ -129,7 +130,8 @@ func TestBrowserAppliesAFiltersChoiceAtOnce(t *testing.T) {
 			list.value = "africa";
 			list.dispatchEvent(new Event("change", { bubbles: true }));
 		}`)
-		b.waitUntil(`location.search.includes("environment=africa") && ` + pageShows(list+":focus"))
+		b.waitUntil(`location.search.includes("environment=africa")`)
+		b.waitUntil(`document.activeElement.name === "environment"`)
 
 		b.runScript("window.isSamePage = true")
 		b.do(chromedp.KeyEvent(kb.ArrowDown), chromedp.KeyEvent(kb.ArrowDown))
@@ -145,6 +147,7 @@ func TestBrowserShowsWholeNamesInLists(t *testing.T) {
 	home := b.openDemoWithQuestion()
 	for _, path := range []string{"services", "releases", "plans", "report"} {
 		b.open(home + path)
+		b.waitUntil(pageShows(".list"))
 		for _, width := range []int64{1440, 1024} {
 			b.do(chromedp.EmulateViewport(width, 900))
 			b.expectNoSidewaysScrolling()
