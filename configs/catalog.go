@@ -1,10 +1,12 @@
 package configs
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -83,7 +85,7 @@ func findKindNamedByValueOfKey(t strict.Table, key string, kinds []rules.Compone
 	case !isString:
 		t.AddError(key, key+" must be a string", "use "+strict.QuoteAndJoinWords(names))
 	default:
-		t.AddError(key, "unknown "+key+" \""+strict.ShortenText(name)+"\"", strict.DidYouMeanHint(name, names))
+		t.AddError(key, "unknown "+key+" \""+strict.ShortenText(name)+"\"", cmp.Or(strict.DidYouMeanHint(name, names), "use "+strict.QuoteAndJoinWords(names)))
 	}
 	return rules.ComponentKind{}, false
 }
@@ -98,7 +100,7 @@ func findKind(kinds []rules.ComponentKind, name string) (rules.ComponentKind, bo
 func namesOfKinds(kinds []rules.ComponentKind) []string {
 	names := make([]string, 0, len(kinds))
 	for _, kind := range kinds {
-		names = append(names, kind.Name)
+		names = append(names, phrase.Kind(kind.Name))
 	}
 	return names
 }

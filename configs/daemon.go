@@ -20,7 +20,7 @@ type DaemonConfig struct {
 	ClusterName string   `toml:"cluster" doc:"Name of this Bakewatch in published events, and of its partition."`
 	ShadowMode  bool     `toml:"shadow" doc:"Only record, whatever the plans say."`
 
-	NewRulesMode rules.EnforcementMode `toml:"new_rules" doc:"The highest mode of newer rules and checks. Set it to notify before an upgrade, to see what they would do. It covers the rules instances, work, pods and resources in plans that don't list them, and an error-rate that is added beside listed rules. In listed rules too, it covers the checks for the median and the mean of latency, lost successful responses, slow leaks, handles, deaths under new addresses and ASP.NET's exceptions. With shadow, own_signs is silent too, and only plans that set later_looks get them. Default: enforce."`
+	NewRulesMode rules.EnforcementMode `toml:"new_rules" doc:"The highest mode of newer rules and checks. Set it to notify before an upgrade, to see what they would do. It covers the rules instances, throughput, pods and resources in plans that don't list them, and an error-rate that is added beside listed rules. In listed rules too, it covers the checks for the median and the mean of latency, lost successful responses, slow leaks, handles, deaths under new addresses and ASP.NET's exceptions. With shadow, error_counters is silent too, and only plans that set follow_up_checks get them. Default: enforce."`
 
 	KnownEnvironments []string `toml:"environments" doc:"All your environments. In any other, the policies of all environments apply."`
 	Bots              []string `toml:"bots" doc:"Names under which pipelines deploy. For these, the release's authors count as its deployers."`
@@ -152,7 +152,7 @@ type VoterGroup struct {
 
 // UnattendedRollbackBudgets limits the rollbacks that happen without asking people. nil means no limit.
 type UnattendedRollbackBudgets struct {
-	PerLane  *rules.UnattendedRollbackBudget `toml:"lane" doc:"Per service and environment, or \"none\" for no limit. A plan can set its own."`
+	PerLane  *rules.UnattendedRollbackBudget `toml:"lane" renamed:"per_service" doc:"Per service and environment, or \"none\" for no limit. A plan can set its own."`
 	AllLanes *rules.UnattendedRollbackBudget `toml:"all" doc:"For all services together, or \"none\" for no limit."`
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -60,7 +61,7 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 		e.explainSeriesSelection(p.SeriesSelection)
 	}
 	if p.OwnSigns != "" {
-		e.writeLine("If the service's own counters of failures rise, chat is notified.")
+		e.writeLine("If the application's own error counters rise, chat is notified.")
 	}
 	if p.TemplateName != "" {
 		e.writeLine("This includes what the plan takes from template %q.", p.TemplateName)
@@ -133,7 +134,7 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 		if p.MinBakeDuration < p.BakeDuration {
 			e.writeLine("A deployment can pass after %s, once the tests prove it healthy.", p.MinBakeDuration)
 		}
-		e.writeLine("At most %s healthy deployments is blamed by chance%s.", p.FalseAlarmRate, e.plainLimitsNotCountedNote(p))
+		e.writeLine("At most %s healthy deployments is flagged by chance%s.", p.FalseAlarmRate, e.plainLimitsNotCountedNote(p))
 	}
 	if p.Objective > 0 {
 		e.writeLine("With an objective of %s, the error budget is %s in 30 days.", p.Objective, rules.Duration(p.Objective.ErrorBudget(rules.ErrorBudgetPeriod)))
@@ -161,10 +162,10 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 func (e *planExplainer) explainWait(p rules.Plan) {
 	wait := rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait)
 	if wait == 0 {
-		e.writeLine("A rollback doesn't wait for a slow start, or for late trouble to end (wait_if_unsure).")
+		e.writeLine("A rollback doesn't wait for a slow start, or for a late regression to end (wait_if_unsure).")
 		return
 	}
-	e.writeLine("A rollback waits up to %s for a slow start, or for late trouble to end (wait_if_unsure). Limits that you set wait only for the warm-up.", wait)
+	e.writeLine("A rollback waits up to %s for a slow start, or for a late regression to end (wait_if_unsure). Limits that you set wait only for the warm-up.", wait)
 }
 
 func (e *planExplainer) explainPace(p rules.Plan) {
@@ -181,7 +182,7 @@ func (e *planExplainer) explainPace(p rules.Plan) {
 		e.writeLine("    The warm-up stays as it is, because the plan sets it, or because it is short already.")
 	}
 	wait := rules.Duration(guard.WaitInMajorOutage(course.ReleaseOf(&p, rules.Deployment{})))
-	e.writeLine("    Late trouble that fails a quarter of the requests gets only %s to end. A longer outage can roll back a healthy version.", wait)
+	e.writeLine("    If a quarter of the requests begin to fail late, the rollback waits only %s. A longer outage can roll back a healthy version.", wait)
 }
 
 func (e *planExplainer) explainStages(p rules.Plan) {
@@ -203,7 +204,7 @@ func (e *planExplainer) explainReferenceServices(p rules.Plan) {
 		}
 	}
 	if len(p.ReferenceServices) > 0 && len(names) > 0 {
-		e.writeLine("Reference services: %s. If they get worse at the same time, %s won't blame the deployment for it.", rules.JoinAnd(p.ReferenceServices), rules.JoinAnd(names))
+		e.writeLine("Reference services: %s. If they get worse at the same time, %s won't flag the deployment for it.", rules.JoinAnd(p.ReferenceServices), rules.JoinAnd(names))
 	}
 }
 
@@ -253,12 +254,12 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 		return
 	}
 	traits := e.componentCatalog.traitsOfRule(s)
-	e.writeLine("Rule %q (%s, %s) is breached %s.", s.Name, s.Kind, s.Severity, cmp.Or(describeOwnCondition(p, s), describeBreachCondition(p.SeriesSelection, s, traits)))
+	e.writeLine("Rule %q (%s, %s) is breached %s.", phrase.Rule(&p, s.Name), phrase.Kind(s.Kind), s.Severity, cmp.Or(describeOwnCondition(p, s), describeBreachCondition(p.SeriesSelection, s, traits)))
 	if isImplicit(s) {
 		return
 	}
 	if s.IsAddedErrorRule() {
-		e.writeLine("    The plan doesn't list it, so it never rolls back without people. To change that, set merge_rules = true.")
+		e.writeLine("    The plan doesn't list it, so its rollbacks need approval. To change that, set merge_rules = true.")
 	}
 	if warmUp := e.describeWarmUp(s); warmUp != e.describeWarmUp(p.Rules[0]) {
 		e.writeLine("    It %s.", warmUp)
@@ -339,7 +340,7 @@ func (e *planExplainer) explainRollback(r rules.RollbackSpec) {
 	if r.TargetChoice == rules.TargetPreviousVersion {
 		target = "the version that was live before"
 	}
-	e.writeLine("Rollbacks%s run %q and go back to %s.", of, r.ExecutorName, target)
+	e.writeLine("Rollbacks%s run %q, and restore %s.", of, r.ExecutorName, target)
 	if len(r.ExecutorOptions) > 0 {
 		e.writeLine("    with = %s", formatOptionValue(r.ExecutorOptions))
 	}
@@ -351,15 +352,15 @@ func (e *planExplainer) explainRollback(r rules.RollbackSpec) {
 	}
 	if r.StartsControl {
 		e.writeLine("    At the first sign of errors or slowness, one instance of that version serves as a control, for at most %s.", rules.Duration(control.Lifetime))
-		e.writeLine("    If it is fine, the rollback doesn't wait for an outage to end. If it has the trouble too, people decide.")
-		e.writeLine("    A rollback that is due, as for a broken max, doesn't wait for it.")
+		e.writeLine("    If it is fine, the rollback doesn't wait for an outage to end. If it has the regression too, people decide.")
+		e.writeLine("    A rollback that is due, as for an exceeded max, doesn't wait for it.")
 	}
 	if r.ExpectedDuration > 0 {
 		e.writeLine("    A rollback should take %s.", r.ExpectedDuration)
 	}
 	e.writeLine("    Bakewatch notifies you if a rollback takes longer than %s, or if rules are still breached after %s.", r.Timeout, r.VerifyTimeout)
 	if r.ExecutorNameIfRollbackImpossible != "" {
-		e.writeLine("    If there is no way back, Bakewatch asks whether to run %q instead.", r.ExecutorNameIfRollbackImpossible)
+		e.writeLine("    If a rollback is impossible, Bakewatch asks whether to run %q instead.", r.ExecutorNameIfRollbackImpossible)
 	}
 	if r.RunbookURL != "" {
 		e.writeLine("    Runbook: %s", r.RunbookURL)

@@ -7,19 +7,21 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // ExplainPlanAuthorities explains who decides about a rollback: each [[authority]] in its order, then
 // what limits them, then the people in the groups.
 func ExplainPlanAuthorities(p rules.Plan) []string {
-	return slices.Concat(explainIfNoRuleIsEnforced(p), explainAuthorityClauses(p.Authorities), explainRulesWithLowerPower(p), explainPowerCeilings(p), explainPowerLimitPolicies(p), explainVoterGroupMembers(p))
+	return slices.Concat(explainIfNoRuleIsEnforced(p), explainAuthorityClauses(p), explainRulesWithLowerPower(p), explainPowerCeilings(p), explainPowerLimitPolicies(p), explainVoterGroupMembers(p))
 }
 
 // explainAuthorityClauses explains each [[authority]]. If none matches, Bakewatch notifies, as if that were
 // the last one. Those after one without conditions are never reached.
-func explainAuthorityClauses(clauses []rules.AuthorityClause) (lines []string) {
-	for i, a := range append(slices.Clip(clauses), rules.AuthorityClause{Power: rules.PowerNotify}) {
+func explainAuthorityClauses(p rules.Plan) (lines []string) {
+	for i, a := range append(slices.Clip(p.Authorities), rules.AuthorityClause{Power: rules.PowerNotify}) {
+		a.RuleNames = phrase.Rules(&p, a.RuleNames)
 		conditions := describeAuthorityConditions(a)
 		switch {
 		case conditions == "" && i == 0:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -40,7 +41,7 @@ func explainRulesWithLowerPower(p rules.Plan) (lines []string) {
 			reason = "mode " + s.EnforcementMode.String()
 		}
 		if most := effectivePowerOfCeiling(p, min(s.EnforcementMode.MaxPower(), s.Severity.MaxPower())); most < maxPowerOfRuleModes(p) {
-			named[most] = append(named[most], fmt.Sprintf("%q (%s)", s.Name, reason))
+			named[most] = append(named[most], fmt.Sprintf("%q (%s)", phrase.Rule(&p, s.Name), reason))
 		}
 	}
 	for most, format := range []string{"Bakewatch only records breaches of %s.", "Bakewatch only notifies about %s.", "Bakewatch asks first about %s."} {

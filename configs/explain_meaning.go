@@ -49,23 +49,23 @@ func comparesWithNothing(s rules.RuleSpec) bool {
 func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lines []string) {
 	switch {
 	case s.AsksWithoutOldScan:
-		return []string{"The latest scan counts, and no window. If the previous version has no scan, all findings count, and people must agree."}
+		return []string{"The latest scan counts, and no window. If the previous version has no scan, all findings count, and a rollback needs approval."}
 	case s.Kind == "security-scan":
-		return []string{"The latest scan counts, and no window. If the previous version has the same findings or worse, people must agree."}
+		return []string{"The latest scan counts, and no window. If the previous version has the same findings or worse, a rollback needs approval."}
 	case s.Kind == guard.KindBlackbox:
-		return []string{"A rollback without people needs a probe that was steadily well and broke with the rollout, and another service's probe that is well."}
+		return []string{"An automatic rollback needs a probe that succeeded steadily and began to fail with the rollout, and another service's probe that succeeds."}
 	case s.WatchesLife(), s.IsSideRule(), s.ReadsReports(), s.Origin != "", traits.HasPlainLimitBesidesComparison:
 		return nil
 	case traits.IgnoresWindow:
 		return []string{"Its current value counts, and no window."}
 	case s.EvaluationMethod != "":
-		return []string{"It needs no proof, so chance or an outage that lasts long enough breaches it too."}
+		return []string{"It is a plain threshold, so random noise or a long enough outage breaches it too."}
 	case s.MaxDecides:
-		lines = []string{fmt.Sprintf("max is broken only while the last %s have too many bad requests for a whole window.", s.Window)}
+		lines = []string{fmt.Sprintf("max is exceeded only while the share of bad requests in the last %s is above it.", s.Window)}
 	case s.IsLimitOverWindow:
-		lines = []string{fmt.Sprintf("max is broken only while the value over the last %s is above it, or over the version's age if that is less.", s.Window)}
+		lines = []string{fmt.Sprintf("max is exceeded only while the value over the last %s is above it, or over the version's age if that is less.", s.Window)}
 	default:
-		lines = []string{"No window decides, unless you write one beside max: the proof counts from when the trouble began."}
+		lines = []string{"Requests count from the start of the regression. To use a sliding window instead, set window beside max."}
 	}
 	if comparesWithNothing(s) {
 		return append(lines, "Only the limit counts, so a version within it passes, however much worse it is.")
@@ -74,7 +74,7 @@ func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lin
 		return append(lines, "A version below max passes. If it is proven worse, chat is told. To act on that too, set worse_by.")
 	}
 	if hasMax(s) {
-		return append(lines, "A version below max is breached too if it is proven worse. To let only max count, set compare_to = [].")
+		return append(lines, "A version below max is flagged too if it is proven worse. To let only max count, set compare_to = [].")
 	}
 	return lines
 }
@@ -98,7 +98,7 @@ func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
 	case margin.Factor > 0 && margin.Factor < rules.DefaultRegressionMargin.Factor:
 		return []string{skip("With a worse_by that is stricter than the default")}
 	}
-	text := fmt.Sprintf("All guards apply to the comparison: trouble that begins late only asks for its first %s, and the version can pass if it ends.", rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait))
+	text := fmt.Sprintf("Bakewatch first looks for other causes. If the regression starts late, on-call is asked, and the automatic rollback waits %s. The version can pass if the regression ends.", rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait))
 	if s.Kind == "latency" {
 		text += fmt.Sprintf(" A slowdown of under %s passes, whatever its factor.", guard.FeltDelay)
 	}

@@ -87,7 +87,7 @@ func (l *planLoader) findOutcome(p rules.Plan, s rules.RuleSpec) outcome {
 	case s.Kind == string(inScanRule):
 		return findOutcomeOfScan(s, o)
 	case s.WatchesLife():
-		return outcome{trigger: "once " + describeLifeCondition(p, s), doubt: otherCause, spared: "shorter trouble"}
+		return outcome{trigger: "once " + describeLifeCondition(p, s), doubt: otherCause, spared: "a shorter problem"}
 	case (s.Kind == "error-rate" || s.Kind == "latency") && !o.Max.IsZero():
 		return findOutcomeOfMax(p, s, o)
 	case s.EvaluationMethod == "" || describeOwnCondition(p, s) != "":

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -26,9 +27,9 @@ func (e *planExplainer) plainLimitsNotCountedNote(p rules.Plan) string {
 
 // describeBreachCondition completes the sentence "The rule is breached …".
 func describeBreachCondition(selected rules.SeriesSelection, s rules.RuleSpec, n rules.EvaluationTraits) string {
-	limit := "as soon as its limit is broken"
+	limit := "as soon as its limit is exceeded"
 	if s.MinBreachDuration > 0 {
-		limit = "once its limit is broken for " + s.MinBreachDuration.String()
+		limit = "once its limit is exceeded for " + s.MinBreachDuration.String()
 	}
 	if s.ReadsReports() {
 		return limit + " by a result that bakewatch evidence reports"
@@ -122,10 +123,10 @@ func describeLifeCondition(p rules.Plan, s rules.RuleSpec) string {
 }
 
 func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
-	e.writeLine("Rule %q (%s, %s) is breached once %s.", s.Name, s.Kind, s.Severity, describeLifeCondition(p, s))
+	e.writeLine("Rule %q (%s, %s) is breached once %s.", phrase.Rule(&p, s.Name), phrase.Kind(s.Kind), s.Severity, describeLifeCondition(p, s))
 	switch {
 	case s.Origin == rules.OriginAdded:
-		e.writeLine("    The plan doesn't list it, so it never rolls back without people.")
+		e.writeLine("    The plan doesn't list it, so its rollbacks need approval.")
 	case s.RefusalsRollBack && !s.IsRaised && s.DistributionMode == 0:
 		e.writeLine("    Refusals such as 403 or 404 roll back like errors if they replace most successes. All else needs a second signal, such as instances that are down.")
 	case s.Kind == rules.KindWork && !s.IsRaised && s.Origin != rules.OriginShape:

@@ -48,6 +48,7 @@ func (d *DaemonConfig) WithValues(values map[string]any, c ComponentCatalog) (*D
 func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfig, Problems) {
 	d := daemonConfigDefaults(file.FilePath)
 	d.source = file
+	renameDaemonKeys(file.RootTable())
 	root := withDaemonRows(file.RootTable())
 	withoutKeysOfTemplates(root).Decode(d)
 	d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.AllLanes = nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.PerLane), nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.AllLanes)

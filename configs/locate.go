@@ -15,6 +15,7 @@ import (
 func (d *DaemonConfig) LocatePlanKey(plan rules.Plan, ruleName, key string) Problem {
 	file, _ := strict.ReadTOMLFile(d.resolvePath(plan.File))
 	root := file.RootTable()
+	renamePlanKeys(root)
 	tables := root.TableArray("rule")
 	if i := slices.IndexFunc(tables, func(t strict.Table) bool { return cmp.Or(t.StringOrEmpty("name"), t.StringOrEmpty("kind")) == ruleName }); i >= 0 {
 		return positionOfKey(tables[i], key)

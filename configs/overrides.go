@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -32,6 +33,9 @@ func (d *DaemonConfig) WithPlanOverrides(settings []string, plans []rules.Plan) 
 		if dot := strings.LastIndex(key, "."); dot >= 0 {
 			rule, key = key[:dot], key[dot+1:]
 		}
+		if rule == phrase.Throughput && !slices.Contains(ruleNames, rule) {
+			rule = rules.KindWork
+		}
 		values, ok := parseOverride(setting, key, strings.TrimSpace(value))
 		switch {
 		case !hasValue || !ok:
@@ -55,6 +59,7 @@ func parseOverride(setting, key, value string) (strict.Table, bool) {
 	}
 	for _, text := range texts {
 		if file, ok := strict.ParseTOMLFileContent(setting, []byte(key+" = "+text)); ok {
+			renamePlanKeys(file.RootTable())
 			return file.RootTable(), true
 		}
 	}

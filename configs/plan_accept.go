@@ -12,15 +12,16 @@ var kindsAcceptedByLabel = []string{"latency", rules.KindWork, "query"}
 
 func (l *planLoader) loadAcceptByLabel() {
 	const key = "accept_by_label"
-	for _, name := range l.decodedPlanFile.AcceptByLabel {
+	names := l.resolveRuleNames(l.decodedPlanFile.AcceptByLabel)
+	for _, name := range names {
 		switch spec, isKnown := l.resolvedPlan.FindRule(name); {
 		case !isKnown:
 			l.rootTable.AddError(key, fmt.Sprintf("the plan has no rule %.40q", name), "to see its rules: bakewatch check --explain")
 		case !slices.Contains(kindsAcceptedByLabel, spec.Kind):
-			l.rootTable.AddError(key, fmt.Sprintf("no label can accept a finding of %s", spec.Kind), "name only rules of kind "+rules.JoinOr(kindsAcceptedByLabel))
+			l.rootTable.AddError(key, fmt.Sprintf("no label can accept a finding of %s", spec.Kind), "name only rules of kind latency, throughput or query")
 		}
 	}
-	l.resolvedPlan.RulesAcceptedByLabel = l.decodedPlanFile.AcceptByLabel
+	l.resolvedPlan.RulesAcceptedByLabel = names
 }
 
 func (l *planLoader) loadEarlyPassGroups() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -19,6 +20,7 @@ func (l *planLoader) loadAuthorities() {
 		t.Decode(&a)
 		addErrorIfListEmpty(t, "severity", "environments", "strategies", "tier", "calendar", "rules", "deployers", "attribution")
 		l.applyDefaultsAndCheckPowerKeys(t, &a)
+		a.RuleNames = l.resolveRuleNames(a.RuleNames)
 		l.checkNamedRulesExist(t, a.RuleNames)
 		l.daemonConfig.checkCalendarsExist(t, "calendar", a.CalendarNames)
 		l.warnIfAuthorityCannotMatch(t, a)
@@ -28,7 +30,7 @@ func (l *planLoader) loadAuthorities() {
 
 // allowedAuthorityKeysByPower lists the keys that only make sense with some values of decide.
 var allowedAuthorityKeysByPower = map[rules.Power][]string{
-	rules.PowerAsk:  {"needs", "within", "escalate", "silence", "withdraw", "snooze"},
+	rules.PowerAsk:  {"needs", "within", "escalate", "on_timeout", "withdraw", "snooze"},
 	rules.PowerVeto: {"needs", "within", "withdraw", "snooze"},
 }
 
@@ -41,7 +43,7 @@ func (l *planLoader) applyDefaultsAndCheckPowerKeys(t strict.Table, a *rules.Aut
 	for _, key := range allowedAuthorityKeysByPower[rules.PowerAsk] {
 		if t.HasKey(key) && !slices.Contains(allowedAuthorityKeysByPower[a.Power], key) {
 			hint := `remove it, or set decide = "ask"`
-			if key == "silence" && a.Power == rules.PowerVeto {
+			if key == "on_timeout" && a.Power == rules.PowerVeto {
 				hint = "remove it, because Bakewatch always rolls back if no one objects"
 			}
 			t.AddError(key, fmt.Sprintf("%s has no meaning with decide = %q", key, a.Power), hint)
@@ -156,10 +158,11 @@ func (l *planLoader) checkEscalationStep(t strict.Table, key string, e rules.Esc
 func (l *planLoader) checkNamedRulesExist(t strict.Table, names []string) {
 	var known []string
 	for _, spec := range l.resolvedPlan.Rules {
-		known = append(known, spec.Name)
+		known = append(known, phrase.Rule(&l.resolvedPlan, spec.Name))
 	}
 	for i, name := range names {
-		if !slices.Contains(known, name) && !l.fileHasRuleEvenIfInvalid(name) && !slices.Contains(l.optionalRules, name) {
+		_, isKnown := l.resolvedPlan.FindRule(name)
+		if !isKnown && !l.fileHasRuleEvenIfInvalid(name) && !slices.Contains(l.optionalRules, name) {
 			t.AddError(fmt.Sprintf("rules.%d", i), fmt.Sprintf("rules: there is no rule named %q", strict.ShortenText(name)), strict.DidYouMeanHint(name, known))
 		}
 	}
@@ -181,7 +184,7 @@ func (l *planLoader) checkPlanCanActAndReachPeople() {
 	case hasNoChannel && !asksPeople(l.resolvedPlan):
 		l.rootTable.AddError("notify", "the plan notifies no one", `add [notify] chat = ["log"], or another channel of the config file`)
 	case hasNoChannel:
-		l.rootTable.AddWarning("", "people are asked, but no channel notifies them, so only the command line shows the question", "add page = […] to [notify]")
+		l.rootTable.AddWarning("", "people are asked, but no channel notifies them, so only the command line shows the approval request", "add page = […] to [notify]")
 	case l.needsButLacksConfirmingChannel():
 		l.rootTable.AddWarning("", "a rollback without an answer needs a channel that confirms delivery, which the log and Teams don't, so countdowns never begin", "add another channel to [notify], or page to the [group.NAME]")
 	}

@@ -125,7 +125,7 @@ func TestFalseAlarmDefaults(t *testing.T) {
 }
 
 func TestExplainComparison(t *testing.T) {
-	const promise = "At most 1 in 1000 healthy deployments is blamed by chance"
+	const promise = "At most 1 in 1000 healthy deployments is flagged by chance"
 	for name, test := range map[string]struct {
 		plan, want string
 		not        bool

@@ -15,7 +15,7 @@ var implicitRuleKinds = []string{rules.KindInstances, rules.KindWork, rules.Kind
 // mergePresetRules puts the preset's rules first, each with the keys that the plan sets under its name.
 // It returns the names of those that the plan doesn't list.
 func (l *planLoader) mergePresetRules() (unlisted []string) {
-	kinds, own := l.ownPreset().defaultRuleKinds(l.componentCatalog), l.rootTable.TableArray("rule")
+	kinds, own := l.ownPreset().defaultRuleKinds(l.componentCatalog), withThroughputAsWork(l.rootTable.TableArray("rule"), nil)
 	for i, t := range own {
 		if name := nameOfRuleTable(t); slices.Contains(kinds, name) || slices.Contains(implicitRuleKinds, name) || isBlackboxRule(t) && l.rootTable.HasKey(blackboxKey) {
 			own[i] = asDefaultRule(t, name)

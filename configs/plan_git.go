@@ -30,7 +30,7 @@ func (l *planLoader) findFileLocator(executor string) (fileLocator, bool) {
 // checkThen checks the executor that changes Git after the rollback.
 func (l *planLoader) checkThen(t strict.Table, r rules.RollbackSpec) {
 	if _, isGit := l.findFileLocator(r.ExecutorNameIfRollbackImpossible); isGit {
-		t.AddError("otherwise", `otherwise: an executor of kind "git" needs a version to go back to`, "name another executor")
+		t.AddError("otherwise", `otherwise: an executor of kind "git" needs a version to roll back to`, "name another executor")
 	}
 	if r.Then == nil {
 		return

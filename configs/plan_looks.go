@@ -9,17 +9,17 @@ import (
 )
 
 func checkLaterLooks(t strict.Table, times []string) {
-	if !t.HasKey("later_looks") {
+	if !t.HasKey("follow_up_checks") {
 		return
 	}
 	const hint = `write it like ["4h", "24h", "busy"], or [] for none`
 	if len(times) > effect.MaxLooks {
-		t.AddError("later_looks", fmt.Sprintf("later_looks has %d times, but at most %d are allowed", len(times), effect.MaxLooks), hint)
+		t.AddError("follow_up_checks", fmt.Sprintf("follow_up_checks has %d times, but at most %d are allowed", len(times), effect.MaxLooks), hint)
 		return
 	}
 	for i, text := range times {
 		if err := effect.CheckTime(text); err != nil {
-			t.AddError(fmt.Sprint("later_looks.", i), "later_looks: "+err.Error(), hint)
+			t.AddError(fmt.Sprint("follow_up_checks.", i), "follow_up_checks: "+err.Error(), hint)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (l *planLoader) noteWindow(s rules.RuleSpec, options rules.ComponentOptions
 	case !looksBack && traitsOfOptions(options).IgnoresWindow:
 		l.note(s.Name, "window", "window has no effect, because only the rule's current value counts", "remove it. To outlast a short breach, write for")
 	case judgesRequestsByTest(s) && !hasMax(s):
-		l.note(s.Name, "window", "window sets no limit without max: the comparison counts from when the trouble began", "set max, or remove window")
+		l.note(s.Name, "window", "window sets no limit without max: the comparison counts from the start of the regression", "set max, or remove window")
 	case s.MaxDecides && s.Window > bake:
 		l.note(s.Name, "window", fmt.Sprintf("window (%s) is longer than bake (%s), so a version that is a little above max is found only after the bake is extended", s.Window, bake),
 			"set a shorter window or a longer bake")

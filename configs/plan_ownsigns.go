@@ -19,7 +19,7 @@ var targetLabels = []string{"job", "namespace", "cluster", "env", "environment",
 func (l *planLoader) selectOwnSigns() {
 	f := l.decodedPlanFile
 	switch {
-	case !f.HasOwnSigns, !f.HasImplicitRules && !l.rootTable.HasKey("own_signs"), l.rootTable.FileErrorCount() > 0:
+	case !f.HasOwnSigns, !f.HasImplicitRules && !l.rootTable.HasKey("error_counters"), l.rootTable.FileErrorCount() > 0:
 		return
 	case f.EnforcementMode == rules.ModeShadow, l.newRulesLimit() == rules.ModeShadow:
 		return

@@ -34,7 +34,7 @@ func (l *planLoader) fillMissingQuestionKeys(t strict.Table, a *rules.AuthorityC
 	if group := l.chooseDefaultVoterGroup(); !t.HasKey("needs") && group != "" {
 		a.RequiredVotesByGroup = map[string]int{group: 1}
 	}
-	l.usesShortForm = l.usesShortForm || !t.HasKey("needs") || !t.HasKey("within") || !t.HasKey("silence")
+	l.usesShortForm = l.usesShortForm || !t.HasKey("needs") || !t.HasKey("within") || !t.HasKey("on_timeout")
 }
 
 // chooseDefaultVoterGroup returns "" if the daemon's file has no group that fits.

@@ -153,10 +153,10 @@ func TestCrashRuleEvaluationMethod(t *testing.T) {
 	const crash = "\n[[rule]]\nkind = 'crash'\nrestarts = 'process_restarts_total'\n"
 	for name, test := range map[string]struct{ plan, judge, want string }{
 		"no limit":                               {crash, "", "worse than the previous version and than usual.\n"},
-		"limit":                                  {crash + "max = 2\n", "threshold", "as soon as its limit is broken, measured over 5m.\n"},
-		"limit with judge = threshold":           {crash + "max = 2\njudge = 'threshold'\n", "threshold", "breached as soon as its limit is broken"},
+		"limit":                                  {crash + "max = 2\n", "threshold", "as soon as its limit is exceeded, measured over 5m.\n"},
+		"limit with judge = threshold":           {crash + "max = 2\njudge = 'threshold'\n", "threshold", "breached as soon as its limit is exceeded"},
 		"compare_to":                             {crash + "compare_to = ['before']\n", "", "proven 1.25x worse than usual.\n"},
-		"limit and compare_to":                   {crash + "max = 2\ncompare_to = ['before']\n", "", "than usual, or as soon as its limit is broken, measured over 5m.\n"},
+		"limit and compare_to":                   {crash + "max = 2\ncompare_to = ['before']\n", "", "than usual, or as soon as its limit is exceeded, measured over 5m.\n"},
 		"breach with limit and compare_to":       {crash + "max = 2\ncompare_to = ['before']\n", "", "breached once the new version is proven 1.25x worse than usual, or as soon as"},
 		"breach without limit":                   {crash, "", "breached once the new version is proven"},
 		"false alarms with limit and compare_to": {crash + "max = 2\ncompare_to = ['before']\n", "", ", not counting plain limits.\n"},

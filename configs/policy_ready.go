@@ -34,7 +34,7 @@ func (d *DaemonConfig) loadPolicyReadySection(policy strict.Table, keys policyRe
 		}
 	}
 	if len(t.Keys()) == 0 {
-		policy.AddError("ready", "ready demands nothing", `add a key such as block = ["way-back"], or remove it`)
+		policy.AddError("ready", "ready demands nothing", `add a key such as block = ["rollback"], or remove it`)
 	}
 	return &rules.ReadyPolicy{ReadySpec: spec, ForbidsFailOpen: keys.AllowsFailOpen != nil && !*keys.AllowsFailOpen}
 }

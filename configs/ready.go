@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"maps"
@@ -52,14 +53,23 @@ func (stakeholderNotice) ValidValues() []string {
 // readyConditionName names a condition or a group of them.
 type readyConditionName string
 
+// currentGroupNames are by the former ones, which still work.
+var currentGroupNames = map[string]string{"way-back": "rollback", "eyes": "observability"}
+
+func namesGroup(names []readyConditionName, group string) bool {
+	current := cmp.Or(currentGroupNames[group], group)
+	return slices.Contains(names, readyConditionName(group)) || slices.Contains(names, readyConditionName(current))
+}
+
 func (readyConditionName) ValidValues() (names []string) {
 	for _, group := range rules.ReadyConditionGroups {
-		names = append(names, group.Name)
+		names = append(names, cmp.Or(currentGroupNames[group.Name], group.Name))
 		for _, c := range group.Conditions {
 			names = append(names, string(c))
 		}
 	}
-	return slices.Compact(names) // a group of one has its condition's name
+	names = slices.Compact(names) // a group of one has its condition's name
+	return append(names, slices.Sorted(maps.Keys(currentGroupNames))...)
 }
 
 //go:embed processes.toml
@@ -85,10 +95,10 @@ func (s readyTOMLSection) choosesToBlock(group string, c rules.ReadyCondition) (
 	switch {
 	case slices.Contains(s.WarningNames, readyConditionName(c)):
 		return false, true
-	case slices.Contains(s.BlockingNames, readyConditionName(c)), slices.Contains(s.BlockingNames, readyConditionName(group)):
+	case slices.Contains(s.BlockingNames, readyConditionName(c)), namesGroup(s.BlockingNames, group):
 		return true, true
 	}
-	return false, slices.Contains(s.WarningNames, readyConditionName(group)) && !slices.Contains(rules.DefaultBlockingConditions, c)
+	return false, namesGroup(s.WarningNames, group) && !slices.Contains(rules.DefaultBlockingConditions, c)
 }
 
 // toSpec takes block and warn from the first of the section and its defaults that mentions a condition.

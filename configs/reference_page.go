@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -20,9 +21,13 @@ func GenerateConfigReferencePage(c ComponentCatalog) string {
 	r.writeSection("## A plan", "", &planFileContent{DefaultablePlanSettings: planSettingsDefaults()})
 	r.writeSection("### `[[rule]]`", "Every rule has these keys and those of its kind. Write counters and histograms as selectors, without functions such as `rate()`. "+
 		"PromQL can contain placeholders in label matchers, and `$window` and `$interval` as durations. "+
-		"Tests must prove that `max` or `min` is broken. `min_requests` and `min_sessions` are only for static thresholds.", &ruleTOMLSection{})
+		"Tests must prove that `max` or `min` is exceeded. `min_requests` and `min_sessions` are only for static thresholds.", &ruleTOMLSection{})
 	for _, kind := range c.RuleKinds {
-		r.writeSection(fmt.Sprintf("#### `kind = %q`", kind.Name), "", kind.NewDefaultOptions())
+		remark := ""
+		if phrase.Kind(kind.Name) != kind.Name {
+			remark = fmt.Sprintf("Its former name `%s` still works, and JSON and metrics keep it.", kind.Name)
+		}
+		r.writeSection(fmt.Sprintf("#### `kind = %q`", phrase.Kind(kind.Name)), remark, kind.NewDefaultOptions())
 	}
 	r.writeSection("### `[[stage]]`", "Stages that aren't listed bake as long as the plan's `bake`.", &rules.StageSpec{})
 	r.writeSection("### `[[rollback]]`", "", new(rollbackSpecDefaults()))

@@ -163,7 +163,7 @@ func TestPlanTooLargeForReferenceServices(t *testing.T) {
 
 func TestExplainReferenceServices(t *testing.T) {
 	p := loadOnePlan(t, minimalDaemonTOML, planTOMLForService("checkout", referenceServicesTOML))
-	want := `Reference services: search and cart. If they get worse at the same time, "slow" and "error-rate" won't blame the deployment for it.`
+	want := `Reference services: search and cart. If they get worse at the same time, "slow" and "error-rate" won't flag the deployment for it.`
 	if text := newCatalogWithFakeIntegrations().ExplainPlan(p); !strings.Contains(text, want) {
 		t.Errorf("%s is missing in:\n%s", want, text)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -73,6 +74,9 @@ func oneOfKindsSchema(key string, kinds []rules.ComponentKind, common any) stric
 			own = strict.MergeSchemas(strict.GenerateSchema(common), own)
 		}
 		schemaProperties(own)[key] = strict.JSONSchemaMap{"const": kind.Name}
+		if current := phrase.Kind(kind.Name); current != kind.Name {
+			schemaProperties(own)[key] = strict.JSONSchemaMap{"enum": []string{current, kind.Name}}
+		}
 		choices = append(choices, schemaWithRequiredKeys(own, key))
 	}
 	return strict.JSONSchemaMap{"oneOf": choices}

@@ -52,6 +52,7 @@ func withoutModesAbove(planMode string, inherited []strict.Table) []strict.Table
 
 // mergeRulesByName returns the template's rules with the plan's changes, then the plan's other rules.
 func mergeRulesByName(own, inherited []strict.Table) (merged []strict.Table) {
+	own = withThroughputAsWork(own, inherited)
 	for _, base := range inherited {
 		i := slices.IndexFunc(own, func(t strict.Table) bool { return nameOfRuleTable(t) == nameOfRuleTable(base) })
 		if i < 0 {

@@ -36,6 +36,7 @@ func (d *DaemonConfig) loadWorkloadSections(root strict.Table, c ComponentCatalo
 		t, b := tables[name], workloadBlockDefaults()
 		t.Decode(&b)
 		b.name = name
+		renameKeysToSet(b.KeysToSet)
 		checkKeysToSet(t, b.KeysToSet)
 		d.findClusterOfBlock(t, &b)
 		for i, template := range b.Templates {

@@ -83,7 +83,9 @@ func parseAnnotation(path, text string) (file *strict.TOMLFile, ok bool) {
 			File: path, Line: 1 + strings.Count(text[:at[0]], "\n"), Column: 1, Message: "* only works in may_set", Hint: `name the rule, as in rule.latency.max = "2s"`,
 		}}}, false
 	}
-	return strict.ParseTOMLFileContent(path, []byte(text))
+	file, ok = strict.ParseTOMLFileContent(path, []byte(text))
+	renamePlanKeys(file.RootTable())
+	return file, ok
 }
 
 // withRulesAsList reads rule.NAME.KEY, as may_set spells it, and a single [rule] as [[rule]]. Other values stay as they are.

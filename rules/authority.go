@@ -29,11 +29,11 @@ type AuthorityClause struct {
 	RequiredVotesByGroup map[string]int    `json:"needs,omitempty" toml:"needs" doc:"How many people of each group must agree. With veto, who can object. Default, unless silence rolls back: one of the group that is named like the owner, or else of oncall."`
 	VoteTimeout          Duration          `json:"within,omitempty" toml:"within" doc:"How long people have, from the first confirmed delivery. Default, unless silence rolls back: 15m."`
 	Escalations          []EscalationStep  `json:"escalate,omitempty" toml:"escalate" doc:"Whom to ask next, in order, if there is no answer in time."`
-	OnVoteTimeout        VoteTimeoutAction `json:"silence,omitempty" toml:"silence" doc:"What happens without an answer after the last escalation. Default: keep."`
+	OnVoteTimeout        VoteTimeoutAction `json:"silence,omitempty" toml:"silence" renamed:"on_timeout" doc:"What happens without an answer after the last escalation. Default: keep."`
 	// WithdrawQuestionOnRecovery withdraws a question if its rules recover. Otherwise the question
 	// stays open.
-	WithdrawQuestionOnRecovery bool     `json:"withdraw,omitempty" toml:"withdraw" doc:"Withdraw questions when the breach ends."`
-	SnoozeDurationAfterKeep    Duration `json:"snooze,omitempty" toml:"snooze" doc:"After keep, time until the same question can be asked again."`
+	WithdrawQuestionOnRecovery bool     `json:"withdraw,omitempty" toml:"withdraw" doc:"Withdraw approval requests when the breach ends."`
+	SnoozeDurationAfterKeep    Duration `json:"snooze,omitempty" toml:"snooze" doc:"After keep, time until the same approval can be requested again."`
 }
 
 // EscalationStep is who is asked next if there is no answer in time. People who were asked before may
@@ -74,7 +74,7 @@ type PowerLimitPolicy struct {
 
 	MaxPower Power `json:"most" toml:"most" doc:"The most that plans may allow, or \"none\". Required without ready."`
 	// MinVotesPerQuestionByGroup is added to what the plan requires.
-	MinVotesPerQuestionByGroup map[string]int `json:"needs,omitempty" toml:"needs" doc:"People whom every question needs. Without them, nothing is decided."`
+	MinVotesPerQuestionByGroup map[string]int `json:"needs,omitempty" toml:"needs" doc:"People whom every approval request needs. Without them, nothing is decided."`
 	ForbidsAcceptLabel         bool           `json:"forbid_accept_label,omitempty" toml:"forbid_accept_label" doc:"Only votes can accept a change, whatever accept_by_label in a plan says."`
 	// Ready is nil if the policy only limits rollbacks.
 	Ready *ReadyPolicy `json:"ready,omitempty" toml:"-"`

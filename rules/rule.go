@@ -224,7 +224,7 @@ type RuleSpec struct {
 	EvaluationMethod  string          `json:"judge" toml:"judge" doc:"threshold compares the window with a static threshold, which healthy deployments can break by chance. Default: a test for rules that count events, otherwise threshold."`
 	Window            Duration        `json:"window" toml:"window" doc:"Sliding window. Default: the plan's."`
 	WarmUpDuration    Duration        `json:"warm_up" toml:"warm_up" doc:"Like warm_up in the plan, for this rule. Default: the plan's. For a query with $window, the default is at least the window."`
-	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, but 2m15s for work, instances, pods and queries that compare, 1m for alerts and 5m for resources."`
+	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be exceeded without a pause. Default: once is enough, but 2m15s for throughput, instances, pods and queries that compare, 1m for alerts and 5m for resources."`
 	OnNoData          NoDataAction    `json:"on_no_data" toml:"on_no_data" doc:"What to do without data. Default: wait."`
 
 	// ControlGroups is nil if the plan does not set it: see DefaultControls.
@@ -232,7 +232,7 @@ type RuleSpec struct {
 	RegressionMargin    Margin             `json:"worse_by,omitzero" toml:"worse_by" doc:"Smallest difference that matters, such as 1.25x or +0.1pp. Default: 1.25x."`
 	RequiredImprovement Margin             `json:"better_by,omitzero" toml:"better_by" doc:"Instead of worse_by: how much better the version must be, such as 1.1x or +0.5pp. The rule is breached once it's proven not to be."`
 
-	By                 []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A finding there leads to a question. To let it roll back, set severity to critical. [] judges only the sum."`
+	By                 []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A rollback for a finding there needs approval. To let it roll back, set severity to critical. [] judges only the sum."`
 	AsksWithoutOldScan bool     `json:"ask_without_old_scan,omitempty" toml:"ask_without_old_scan" doc:"For security-scan with new_only: if the previous version has no scan, count all findings and ask at most, instead of having no data. Default: true in edition 2027."`
 
 	// JudgesRoutes is set when a plan is loaded, unless by is [].

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
@@ -146,7 +147,7 @@ func newAcceptanceEntry(l Lane, in LaneInput) (Entry, bool) {
 			return Entry{}, false
 		}
 		_, isPending := l.Ledger.Accepted.Find(w.Deployment, w.Ruling.DecidingRuleName, acceptance.Pending)
-		isAboutQuestion := cmp.Or(vote.Terms.Rule, w.Ruling.DecidingRuleName) == w.Ruling.DecidingRuleName
+		isAboutQuestion := cmp.Or(phrase.ResolveRule(w.Plan, vote.Terms.Rule), w.Ruling.DecidingRuleName) == w.Ruling.DecidingRuleName
 		vote.QuestionSeq, vote.Choice, vote.Terms = w.Question.QuestionSeq, authority.ChoiceKeepVersion, ceiling.Terms{}
 		return Entry{Kind: EntryVoted, Vote: &vote}, isPending && isAboutQuestion && w.CheckVote(vote) == nil
 	}

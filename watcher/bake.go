@@ -51,7 +51,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case l.describeWhyNoPass(in) != "":
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, l.describeWhyNoPass(in)), true
 	case unjudged == "" && w.trouble.isOwn:
-		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "Its trouble has ended, but kept coming back or spared the old version: "+w.trouble.symptom), true
+		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "Its regression has ended, but kept coming back or spared the old version: "+w.trouble.symptom), true
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
 	case unjudged == "" && w.hasBreachJustFaded(in.Now):
@@ -88,7 +88,7 @@ func (l Lane) describeWhyNoPass(in LaneInput) string {
 func (l Lane) describeInheritedTrouble(in LaneInput) string {
 	before, _ := l.Ledger.recordOf(tenure{version: l.Ledger.predecessor()})
 	if before.IsUnhealthy() && before.Last.GoesOnIn(in.Serving.Version) && len(AcceptedCeilings(l.OpenWatch)) == 0 {
-		return fmt.Sprintf("It still has the trouble of %s: %s", l.Ledger.predecessor(), before.Last)
+		return fmt.Sprintf("It still has the regression of %s: %s", l.Ledger.predecessor(), before.Last)
 	}
 	return ""
 }
@@ -112,9 +112,9 @@ func (w *Watch) withLateTroubleLimited(evaluations []rules.Evaluation) []rules.E
 
 func describeUnansweredBreach(unjudged string) string {
 	if unjudged != "" {
-		return "The question about a breach got no answer, and Prometheus doesn't show whether all is well now. " + unjudged
+		return "The approval request for a breach got no answer, and Prometheus doesn't show whether all is well now. " + unjudged
 	}
-	return "No rule is breached now, but the question about an earlier breach got no answer."
+	return "No rule is breached now, but the approval request for an earlier breach got no answer."
 }
 
 // waitsForBreachToBeDecidedOrOver reports whether the end of a bake must wait because a breach may still be rolled back,

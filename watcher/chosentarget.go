@@ -29,13 +29,13 @@ func checkOrderedTarget(l Lane, order PersonRequest, d rules.Deployment, own aut
 	_, refusal := judgeChoice(l.Ledger, d, order.Target)
 	switch {
 	case order.ChoosesTarget && refusal != "":
-		return fmt.Errorf("%w: %s %s can't go back to %s. %s", ErrRefused, l.ID, order.Version, order.Target, refusal)
+		return fmt.Errorf("%w: %s %s can't be rolled back to %s. %s", ErrRefused, l.ID, order.Version, order.Target, refusal)
 	case order.ChoosesTarget, own.Version == "" && refusal != "":
 		return nil
 	case refusal != "":
-		return fmt.Errorf("%w: %s %s can only go back to %s, not to %s. %s", ErrRefused, l.ID, order.Version, own.Version, order.Target, refusal)
+		return fmt.Errorf("%w: %s %s can only be rolled back to %s, not to %s. %s", ErrRefused, l.ID, order.Version, own.Version, order.Target, refusal)
 	}
-	return fmt.Errorf("%w: %s %s would go back to %s, not to %s. %s", ErrRefused, l.ID, order.Version, cmp.Or(own.Version, "no version"), order.Target,
+	return fmt.Errorf("%w: %s %s would be rolled back to %s, not to %s. %s", ErrRefused, l.ID, order.Version, cmp.Or(own.Version, "no version"), order.Target,
 		strings.TrimSpace(own.Remark+" To go there anyway, add --choose"))
 }
 
@@ -70,7 +70,7 @@ func findChosenTarget(l Lane, in LaneInput) (chosen authority.RollbackTarget, er
 		return chosen, nil
 	}
 	if in.Release != nil && in.Release.Reach.Coupling == release.Inseparable {
-		return chosen, fmt.Errorf("%w: %s only goes back together with the rest of %s, so deploy %s yourself", ErrRefused, l.ID, in.Release.Reach.Name, order.Target)
+		return chosen, fmt.Errorf("%w: %s is only rolled back together with the rest of %s, so deploy %s yourself", ErrRefused, l.ID, in.Release.Reach.Name, order.Target)
 	}
 	chosen, _ = judgeChoice(l.Ledger, w.Deployment, order.Target)
 	return chosen, nil

@@ -69,7 +69,7 @@ func describeLackForPass(l Lane, in LaneInput) string {
 	case w.AreMetricsLost:
 		return "Prometheus returns no usable data."
 	case w.trouble.isOwn, w.hasJustRecovered(in.Now):
-		return "Its trouble may come back: " + w.trouble.symptom
+		return "Its regression may come back: " + w.trouble.symptom
 	}
 	var lacking []rules.Evaluation
 	for _, e := range verdictsForPass(w.Plan, in.LastEvaluations) {

@@ -40,7 +40,7 @@ func TestNoReleaseMayBeInnocentWhileItsEditIsStillThere(t *testing.T) {
 		l.advanceClock(time.Hour).submitVerdicts(rules.VerdictBreached)
 		pages := l.pagesSince(first)
 		_, body, _ := strings.Cut(pages[0], "\n")
-		offersExcuse := strings.Contains(fmt.Sprint(pages), "the cause") || strings.Contains(fmt.Sprint(pages), "bakewatch wrong")
+		offersExcuse := strings.Contains(fmt.Sprint(pages), "the cause") || strings.Contains(fmt.Sprint(pages), "bakewatch false-alarm")
 		if strings.HasPrefix(body, left) != hasEdit || offersExcuse == hasEdit {
 			t.Errorf("with an edit: %t; the pages are %s", hasEdit, pages)
 		}

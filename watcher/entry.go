@@ -318,7 +318,7 @@ const (
 	OutcomeRollbackResultUnknown WatchOutcome = "unknown"
 	OutcomeKeptByVotes           WatchOutcome = "kept"      // by vote, although a rule was breached
 	OutcomeBreachedButLeftLive   WatchOutcome = "left"      // the plan or missing votes prevented a rollback
-	OutcomeUndecided             WatchOutcome = "undecided" // the rules had too little data
+	OutcomeUndecided             WatchOutcome = "undecided" // neither passed nor failed, as with too little data
 	OutcomeSuperseded            WatchOutcome = "superseded"
 	OutcomeCancelled             WatchOutcome = "cancelled"
 )

@@ -202,7 +202,7 @@ func (l Lane) newWatchOpenedEntryKnownBy(by history.Witness, d rules.Deployment,
 		}
 		ledger = l.ledgerAfterReplacement(in, newer, l.describeRollbackByHelm(d))
 		if w.Question != nil {
-			e.Text = fmt.Sprintf("The question about %s is closed, because %s replaces it.", w.Deployment.Version, d.Version)
+			e.Text = fmt.Sprintf("The approval request for %s is closed, because %s replaces it.", w.Deployment.Version, d.Version)
 		}
 	}
 	e.IsRollbackDeployment = d.Step == rules.DeploymentRolledBackToVersion || ledger.isReturnByPeople(d)

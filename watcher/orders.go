@@ -62,7 +62,7 @@ func (l Lane) CheckFalseAlarmReport(in LaneInput) error {
 		return nil
 	}
 	if err := q.CheckMayKeepVersion(report.RequestedBy); err != nil {
-		return fmt.Errorf("%w: a question or rollback of %s is open, and %w: try again when it has ended", ErrRefused, w.Deployment.Version, err)
+		return fmt.Errorf("%w: an approval request or rollback of %s is open, and %w: try again when it has ended", ErrRefused, w.Deployment.Version, err)
 	}
 	return nil
 }

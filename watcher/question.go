@@ -158,7 +158,7 @@ func (w *Watch) newBreachOverDuringQuestionNote(ruling authority.Ruling) (Entry,
 	if w.HasRecoveredDuringQuestion {
 		return Entry{}, false
 	}
-	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBreachOverDuringQuestion, Text: ruling.DescribeRecovery() + ". The question stays open, as the plan says."}, true
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBreachOverDuringQuestion, Text: ruling.DescribeRecovery() + ". The approval request stays open, as the plan says."}, true
 }
 
 func votesOnQuestion(q *authority.Question) []authority.Vote {

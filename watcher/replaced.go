@@ -67,7 +67,7 @@ func newReplacedWatchEndEntry(l Lane, in LaneInput) (Entry, bool) {
 	}
 	e := Entry{Kind: EntryWatchClosed, Outcome: OutcomeSuperseded, Text: fmt.Sprintf("%s appeared in its place, but wasn't announced. Nothing is rolled back over it.", newer)}
 	if harm := in.Serving.Harm.String(); harm != "" && (w.IsBreached() || w.HasGraveHarm()) {
-		e.Text, e.HarmGoesOn = e.Text+" The trouble goes on: "+harm, true
+		e.Text, e.HarmGoesOn = e.Text+" The regression continues: "+harm, true
 	} else if in.Serving.Harm.Errors >= guard.GraveShare {
 		e.Text, e.HarmGoesOn = e.Text+" "+harm, true
 	}

@@ -55,7 +55,7 @@ func (l Lane) newRollbackDelayNote(in LaneInput) (Entry, bool) {
 	case actions.DelayBadVersionBack:
 		e.Text = fmt.Sprintf("Something deployed %s again during the rollback.", bad) + advice
 	case actions.DelayHookRuns:
-		e.Text = fmt.Sprintf("%s is still live, because a hook of its release is running. That may be a migration, so Bakewatch lets it finish, and nothing more is deployed. To go back sooner, stop the hook.", bad)
+		e.Text = fmt.Sprintf("%s is still live, because a hook of its release is running. That may be a migration, so Bakewatch lets it finish, and nothing more is deployed. To roll back sooner, stop the hook.", bad)
 		if whole := w.Ruling.Release; whole != nil && len(whole.Hooks) > 0 {
 			e.Text += " Hooks so far: " + strings.Join(whole.Hooks, ", ") + "."
 		}

@@ -37,7 +37,7 @@ func newControlIntent(l Lane, rule string, now time.Time) Entry {
 	w := l.OpenWatch
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
 	run := control.Run{Key: idempotencyKey(l.ID, w, fmt.Sprint("control ", len(w.Controls))), Version: w.RollbackTarget.Version, StartedAt: now}
-	reason := fmt.Sprintf("Rule %q sees trouble.", rule)
+	reason := fmt.Sprintf("Rule %q sees a regression.", rule)
 	duty := controlduty.Duty{Run: run, WatchSeq: w.Seq, Rollback: rollback, Notify: w.Plan.NotificationChannels}
 	duty.Subject = actions.RollbackSubject{
 		Service: l.ID.Service, Environment: l.ID.Environment, DeploymentStrategy: string(w.Deployment.Strategy), Slot: w.Deployment.Slot,

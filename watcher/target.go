@@ -162,7 +162,7 @@ func (l Ledger) describeSuspicion(version string) string {
 	case slices.Contains(l.QuarantinedVersions, version):
 		return version + " is quarantined, because it was rolled back here."
 	case l.History().Has(history.Left, version):
-		return fmt.Sprintf("People went back from %s to an older version.", version)
+		return fmt.Sprintf("People rolled %s back to an older version.", version)
 	}
 	return l.guardAgainstBadCommit(authority.RollbackTarget{Version: version}).MissingReason
 }

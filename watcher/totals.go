@@ -68,7 +68,7 @@ func newEarlierTotalsNote(l Lane, in LaneInput) (Entry, bool) {
 		return stopsPass(serving.AsIfEnforced(w.Plan), e) || e.Sign == rules.SignDoubt
 	}
 	if isOfRevert && !totals.IsOpen() && !w.IsBreached() && !slices.ContainsFunc(lastMeasurements(l, in), isBreached) {
-		e.Text = fmt.Sprintf("The service has recovered. The trouble of %s ended at %s.", earlier.Version, authority.FormatTimeInUTC(end))
+		e.Text = fmt.Sprintf("The service has recovered. The regression of %s ended at %s.", earlier.Version, authority.FormatTimeInUTC(end))
 	}
 	return e, !isOfThisRelease && (isFirstReading || !totals.IsOpen())
 }

@@ -98,7 +98,7 @@ func findRulingTriggers(c RulingInput) (triggers []rulingTrigger) {
 			Reason: fmt.Sprintf("%s requests a rollback: %s.", r.RequestedBy, strings.TrimSuffix(r.Reason, ".")),
 		}
 		if r.IsByBakewatch {
-			request.Reason, request.MaxPowerReason = r.Reason+".", "The rest of the release only goes back if people agree."
+			request.Reason, request.MaxPowerReason = r.Reason+".", "Rolling back the rest of the release needs approval."
 		}
 		triggers = append(triggers, rulingTrigger{
 			request,

@@ -43,7 +43,7 @@ func ruleOnRelease(c RulingInput, spec rules.RuleSpec, decide func(RulingInput) 
 	if r := c.Release; c.RollbackRequest == nil && (r.WasKept || (r.IsLeadAsking || r.WasUnanswered) && (needsVotes || asksTheSame)) {
 		ruling.applyPowerLimit(PowerLimit{
 			Name: release.AskedLimit, MaxPower: rules.PowerNotify,
-			Reason: fmt.Sprintf("The question about %s (watch %d) decides for the whole release.", r.Lead.Lane.Service, r.Lead.WatchSeq),
+			Reason: fmt.Sprintf("The approval request for %s (watch %d) decides for the whole release.", r.Lead.Lane.Service, r.Lead.WatchSeq),
 		})
 	}
 	if mayMoveOthers := ruling.Release.GoesTogether && ruling.Power >= rules.PowerAsk; !mayMoveOthers && c.Release.Lead.WatchSeq != 0 {

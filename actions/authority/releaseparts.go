@@ -167,7 +167,7 @@ func findCounterpart(plan rules.Plan, spec rules.RuleSpec) rules.RuleSpec {
 
 // add records what a moving part demands, given its own ruling and that of the failing part alone.
 func (d *releaseDemands) add(alone Ruling, p ReleasePart, own Ruling) {
-	moves := strings.TrimSpace(p.Kind+" "+p.Name) + " would go back too. "
+	moves := strings.TrimSpace(p.Kind+" "+p.Name) + " would be rolled back too. "
 	switch {
 	case p.Doubt != "":
 		d.doubts = append(d.doubts, moves+p.Doubt)

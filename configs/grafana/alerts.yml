@@ -1,4 +1,4 @@
-# Prometheus alert rules for Bakewatch itself. See docs/production.md, "Monitor it".
+# Prometheus alert rules for Bakewatch itself. See docs/production.md, "Monitor Bakewatch".
 # They expect one job for each installation, with a name that begins with "bakewatch", scraped at least once a minute.
 groups:
   - name: bakewatch

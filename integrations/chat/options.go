@@ -33,7 +33,7 @@ type options struct {
 	TokenEnv      string               `toml:"token_env" json:"token_env,omitempty" doc:"The bot's token, for Telegram."`
 	ChatID        string               `toml:"chat_id" json:"chat_id,omitempty" doc:"Where the bot posts, for Telegram."`
 	RecipeFile    string               `toml:"recipe_file" json:"recipe_file,omitempty" doc:"Your own recipe. Its keys replace those of the shipped one."`
-	TrustAccepted bool                 `toml:"trust_accepted" json:"trust_accepted,omitempty" doc:"Counts status 202 as a delivery, so that it starts a question's countdown. Teams answers 202 even if its workflow then fails."`
+	TrustAccepted bool                 `toml:"trust_accepted" json:"trust_accepted,omitempty" doc:"Counts status 202 as a delivery, so that it starts the countdown of an approval request. Teams answers 202 even if its workflow then fails."`
 	Timeout       rules.Duration       `toml:"timeout" json:"timeout,omitempty" doc:"How long each call may take."`
 	TLS           *outbound.TLSOptions `toml:"tls" json:"tls,omitempty" doc:"Certificates."`
 	ProxyURL      string               `toml:"proxy_url" json:"proxy_url,omitempty" doc:"HTTP proxy."`

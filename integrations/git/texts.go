@@ -83,7 +83,7 @@ func (x *executor) describePullRequest(c draft, r proposal.Request, needsPeople 
 	if needsPeople != "" {
 		paragraphs = append(paragraphs, "**Check the diff before you merge**, because:", forge.Quote(needsPeople))
 	}
-	return strings.Join(append(paragraphs, "If it is a false alarm, `bakewatch wrong "+s.WatchID+" --reason …` closes this."), "\n\n")
+	return strings.Join(append(paragraphs, "If it is a false alarm, `bakewatch false-alarm "+s.WatchID+" --reason …` closes this."), "\n\n")
 }
 
 func describeParts(names []string) (paragraphs []string) {

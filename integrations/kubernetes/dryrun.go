@@ -31,7 +31,7 @@ func (x *executor) CheckRollback(ctx context.Context) error {
 		return err
 	}
 	if limit, isSet, _ := unstructured.NestedInt64(w.Object, "spec", "revisionHistoryLimit"); isSet && limit == 0 {
-		return actions.MarkErrorPermanent(fmt.Errorf("%s keeps no revision to go back to: raise its revisionHistoryLimit", w))
+		return actions.MarkErrorPermanent(fmt.Errorf("%s keeps no revision to roll back to: raise its revisionHistoryLimit", w))
 	}
 	return cmp.Or(x.checkImageIsPinned(w, w.Template()), x.checkRights(ctx, neededRights(w)))
 }

@@ -94,7 +94,7 @@ func describeHelmMerge(w workload.Workload, putBack []string) string {
 	case len(putBack) == 0:
 		return ""
 	}
-	return fmt.Sprintf("Helm merges the release %s on the client, so its next upgrade %s. To avoid that, first go back with `helm rollback`, or with a revert in Git.", release, harm)
+	return fmt.Sprintf("Helm merges the release %s on the client, so its next upgrade %s. To avoid that, first roll back with `helm rollback`, or with a revert in Git.", release, harm)
 }
 
 func joinNames(names []string) string {

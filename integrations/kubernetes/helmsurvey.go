@@ -142,7 +142,7 @@ func (x *executor) tryHelmRollback(ctx context.Context, r helm.Release) (caveats
 	}
 	switch {
 	case err != nil:
-		return []string{describeObstacle("Helm", r.Name, err), "A failing workload would go back alone."}
+		return []string{describeObstacle("Helm", r.Name, err), "A failing workload would be rolled back alone."}
 	case len(findings.Risks) > 0:
 		return append([]string{fmt.Sprintf("Only a person could take the whole release %s back.", r.Name)}, shortenRisks(findings.Risks)...)
 	}

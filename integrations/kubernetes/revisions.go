@@ -101,7 +101,7 @@ func (x *executor) findTargetRevision(ctx context.Context, w workload.Workload) 
 func (x *executor) checkImageIsPinned(w workload.Workload, t workload.Template) error {
 	version, err := x.versionOf(w, t)
 	if err == nil && version.HasFloatingImage() {
-		return actions.MarkErrorPermanent(fmt.Errorf("%s can't go back to an earlier %s: give the image a tag other than latest, or a digest", w, version.Image))
+		return actions.MarkErrorPermanent(fmt.Errorf("%s can't be rolled back to an earlier %s: give the image a tag other than latest, or a digest", w, version.Image))
 	}
 	return err
 }

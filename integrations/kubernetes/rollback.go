@@ -95,7 +95,7 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 	case err != nil:
 		return err
 	case x.subject.TargetVersion == "":
-		return actions.MarkErrorPermanent(errors.New("the executor kubernetes can't be a fallback: it needs a version to go back to"))
+		return actions.MarkErrorPermanent(errors.New("the executor kubernetes can't be a fallback: it needs a version to roll back to"))
 	case version.Name == x.subject.TargetVersion:
 		return x.finishRollout(ctx, w)
 	case version.Name != x.subject.FromVersion:
@@ -131,7 +131,7 @@ func (x *executor) leaveBadVersion(ctx context.Context, w, holder workload.Workl
 		err = x.restoreRevision(ctx, w, holder, target, key)
 		x.hasRestoredTemplate = err == nil
 	}
-	return cmp.Or(err, x.newProgressError(w, fmt.Sprintf("going back to revision %d", target.Number)))
+	return cmp.Or(err, x.newProgressError(w, fmt.Sprintf("rolling back to revision %d", target.Number)))
 }
 
 func (x *executor) restoreRevision(ctx context.Context, w, holder workload.Workload, target workload.Revision, key string) error {

@@ -144,7 +144,7 @@ func (e *evidence) listCaveats(result guard.Finding, f eprocess.Finding) (caveat
 		caveats = append(caveats, e.describeHold(f, len(increases) > 0))
 	}
 	if len(increases) > 0 {
-		caveats = append(caveats, "Other services got worse in the same minutes: "+strings.Join(increases, ", ")+". This version is not blamed for that part.")
+		caveats = append(caveats, "Other services got worse in the same minutes: "+strings.Join(increases, ", ")+". That part doesn't count against this version.")
 	}
 	if !f.HasNoUsableControl && !e.judge.Config().HasHistory && e.Limit == nil && f.IsSuspicious(e.requiredEValue()) {
 		caveats = append(caveats, "Without a history, it is unknown if the control group got worse as well.")

@@ -15,6 +15,7 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -140,7 +141,7 @@ func TestReadmesHaveTheExampleAndAllSections(t *testing.T) {
 			for heading, want := range map[string]string{
 				"Example":           readFile(t, filepath.Join(folder, "example.toml")),
 				"What you will see": "```text\n",
-				"What to change":    "keys.md#kind--" + kind.Name + ")",
+				"What to change":    "keys.md#kind--" + phrase.Kind(kind.Name) + ")",
 			} {
 				if !strings.Contains(textByHeading[heading], want) {
 					t.Errorf("the section %q lacks\n%s", heading, want)

@@ -170,7 +170,7 @@ func (e *evidence) considerPast(evaluation *rules.Evaluation) {
 
 func (p *limitCheckBeforeDeployment) describeBreachBeforeDeployment(value float64, unit quantity.Unit) string {
 	if p.version == "" {
-		return "It was already broken before the deployment: " + quantity.Format(value, unit) + "."
+		return "It was already exceeded before the deployment: " + quantity.Format(value, unit) + "."
 	}
 	return p.version + " broke it as well, before the deployment: " + quantity.Format(value, unit) + "."
 }

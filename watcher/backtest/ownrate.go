@@ -36,7 +36,7 @@ func (o *OwnRate) describe() string {
 	if blamed := len(o.FalseAlarms); o.Judged > 0 {
 		sum := Report{Deployments: o.FalseAlarms}
 		sum.countPagesAndRollbacks()
-		sentences = append(sentences, fmt.Sprintf("%d of %d blamed, %d paged, %d rolled back. Its false-alarm rate is %.3g%% (%g%% to %g%%, with 95%% confidence).",
+		sentences = append(sentences, fmt.Sprintf("%d of %d flagged, %d paged, %d rolled back. Its false-alarm rate is %.3g%% (%g%% to %g%%, with 95%% confidence).",
 			blamed, o.Judged, sum.Pages, sum.Rollbacks, 100*float64(blamed)/float64(o.Judged), math.Floor(1000*o.Interval[0])/10, math.Ceil(1000*o.Interval[1])/10))
 	}
 	switch {

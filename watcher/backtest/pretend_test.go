@@ -30,7 +30,7 @@ func TestOwnRateLeavesOutWhatWasNotJudged(t *testing.T) {
 	}
 	o.add(Result{Grade: GradeFalseAlarm, HasPaged: true})
 	o.add(Result{Grade: GradeUnclear, Doubts: []string{"No data."}})
-	want := "shop: 1 of 10 blamed, 1 paged, 0 rolled back. Its false-alarm rate is 10% (1.7% to 40.5%, with 95% confidence). 1 couldn't be judged. No data."
+	want := "shop: 1 of 10 flagged, 1 paged, 0 rolled back. Its false-alarm rate is 10% (1.7% to 40.5%, with 95% confidence). 1 couldn't be judged. No data."
 	if got := o.describe(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

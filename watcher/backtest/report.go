@@ -132,7 +132,7 @@ func (t RuleTally) proposeMode(serviceCount int) (isReady bool, proposal string)
 	judged := t.Healthy + t.FalseAlarms
 	switch {
 	case float64(t.FalseAlarms) > maxFalseAlarmShareToEnforce*float64(judged), t.FalseAlarms > 0 && len(t.Exceptions) == serviceCount:
-		return false, fmt.Sprintf("Not ready: it blamed %d of %d deployments that no one rolled back.", t.FalseAlarms, judged)
+		return false, fmt.Sprintf("Not ready: it flagged %d of %d deployments that no one rolled back.", t.FalseAlarms, judged)
 	case judged < minDeploymentsToEnforce:
 		return false, fmt.Sprintf("Not ready: it judged %s, and needs %d.", quantity.FormatCountWithNoun(float64(judged), "healthy deployments"), minDeploymentsToEnforce)
 	}
@@ -140,7 +140,7 @@ func (t RuleTally) proposeMode(serviceCount int) (isReady bool, proposal string)
 	if len(t.Exceptions) > 0 {
 		proposal += ", except in " + rules.JoinAnd(t.Exceptions)
 	}
-	proposal += fmt.Sprintf(". It blamed %d of %d healthy deployments.", t.FalseAlarms, judged)
+	proposal += fmt.Sprintf(". It flagged %d of %d healthy deployments.", t.FalseAlarms, judged)
 	if t.Found == 0 {
 		proposal += " It hasn't found a bad one yet."
 	}

@@ -124,8 +124,8 @@ func TestARuleIsReadyAfterEnoughDeploymentsWithFewFalseAlarms(t *testing.T) {
 	healthy := []Result{{Service: "shop", Grade: GradeHealthy, rules: coverage}}
 	blamed := []Result{{Service: "cart", Grade: GradeFalseAlarm, rules: coverage, BreachedAtByRule: map[string]time.Time{"errors": testStart}}}
 	for counts, want := range map[[2]int]string{
-		{19, 0}: "Not ready: it judged 19", {20, 0}: `Ready for mode = "enforce". It blamed 0 of 20`,
-		{98, 1}: "Not ready: it blamed 1 of 99", {99, 1}: `Ready for mode = "enforce", except in cart.`,
+		{19, 0}: "Not ready: it judged 19", {20, 0}: `Ready for mode = "enforce". It flagged 0 of 20`,
+		{98, 1}: "Not ready: it flagged 1 of 99", {99, 1}: `Ready for mode = "enforce", except in cart.`,
 	} {
 		got := tallyRule("errors", slices.Concat(slices.Repeat(healthy, counts[0]), slices.Repeat(blamed, counts[1])))
 		if !strings.HasPrefix(got.Proposal, want) || got.IsReady != strings.HasPrefix(want, "Ready") {

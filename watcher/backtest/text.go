@@ -16,7 +16,7 @@ import (
 const timeLayout = "2006-01-02 15:04"
 
 // describeTally writes "Of 212 deployments in 90 days, Bakewatch would have stopped 6 of the 7 that you rolled back,
-// 11m sooner, and blamed none of the others."
+// 11m sooner, and flagged none of the others."
 func (r Report) describeTally() string {
 	period := phrase.Duration(r.Period.To.Sub(r.Period.From))
 	if days := r.Period.To.Sub(r.Period.From).Hours() / 24; days >= 2 {
@@ -36,9 +36,9 @@ func (r Report) describeTally() string {
 		if slices.ContainsFunc(r.Deployments, func(d Result) bool { return d.deployment.isFromRestarts }) {
 			known = "none is known to be bad"
 		}
-		text += fmt.Sprintf("%s, and Bakewatch would have blamed %s.", known, blamed)
+		text += fmt.Sprintf("%s, and Bakewatch would have flagged %s.", known, blamed)
 	} else {
-		text += fmt.Sprintf("Bakewatch would have %s, and blamed %s of the others.", r.describeBadDeployments(r.Caught+r.Missed+unclearBad), blamed)
+		text += fmt.Sprintf("Bakewatch would have %s, and flagged %s of the others.", r.describeBadDeployments(r.Caught+r.Missed+unclearBad), blamed)
 	}
 	text += r.describeCatches()
 	if r.Unclear > 0 {
@@ -78,7 +78,7 @@ func (r Report) describeCatches() (text string) {
 		text = fmt.Sprintf(" It would have rolled back %d of the %d that it caught.", rollbacks, r.Caught)
 	}
 	if fixed := countResults(r.Deployments, func(d Result) bool { return d.fix != nil }); fixed > 0 {
-		text += fmt.Sprintf(" It counts %d as bad because a later release ended the trouble.", fixed)
+		text += fmt.Sprintf(" It counts %d as bad because a later release ended the regression.", fixed)
 	}
 	return text
 }
@@ -143,7 +143,7 @@ func (r Result) Explain() (lines []string) {
 func (r Result) DescribeRealEnd() string {
 	switch {
 	case r.fix != nil:
-		return fmt.Sprintf("The trouble ended when you deployed %s, after %s.", r.fix.version, phrase.Duration(r.fix.at.Sub(r.DeployedAt)))
+		return fmt.Sprintf("The regression ended when you deployed %s, after %s.", r.fix.version, phrase.Duration(r.fix.at.Sub(r.DeployedAt)))
 	case !r.RolledBackAt.IsZero():
 		return fmt.Sprintf("You rolled it back after %s.", phrase.Duration(r.RolledBackAt.Sub(r.DeployedAt)))
 	}
@@ -153,7 +153,7 @@ func (r Result) DescribeRealEnd() string {
 // Heading is the title of a section with the deployments that were caught, missed or blamed wrongly.
 func (g Grade) Heading() string {
 	if g == GradeFalseAlarm {
-		return "What it would have blamed, perhaps wrongly"
+		return "What it would have flagged, perhaps wrongly"
 	}
 	return "What it would have " + string(g)
 }

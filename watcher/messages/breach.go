@@ -71,7 +71,7 @@ func offerAlternative(w *watcher.Watch) string {
 	if version == "" {
 		return ""
 	}
-	return "To go back to " + version + " instead: " + watcher.ChooseCommand(w.Seq, w.Deployment.Version, version)
+	return "To roll back to " + version + " instead: " + watcher.ChooseCommand(w.Seq, w.Deployment.Version, version)
 }
 
 // describeCourse says what Bakewatch does about a breach that it only reports. It has no period.
@@ -101,7 +101,7 @@ func findOutlook(w *watcher.Watch, now time.Time) attention.Outlook {
 func describeNextStep(w *watcher.Watch, now time.Time) string {
 	switch forecast, outlook := attention.DescribeForecast(w.Ruling.ExpectedAutoRollback, now), findOutlook(w, now); {
 	case w.Question != nil:
-		return joinSentences("The question whether to roll back is open.", explainSilenceAt(w, now))
+		return joinSentences("The approval request is open.", explainSilenceAt(w, now))
 	case forecast != "":
 		return forecast
 	case w.RollbackTarget.Version == "":
@@ -138,7 +138,7 @@ func addCommandsOfNote(m *actions.Message, w *watcher.Watch) {
 	case w.IsBreached() && CanPeopleRequestRollback(w.Ruling):
 		addPageLines(m, rollbackCommandHint(m, w.Ruling))
 	case !w.IsBreached() && allowsRollbackCommand(w.Plan, w.Deployment, w.RollbackTarget, m.At) && !w.IsRollbackDeployment:
-		addPageLines(m, "To go back to "+w.RollbackTarget.Version+": bakewatch rollback "+m.Watch+" --reason …")
+		addPageLines(m, "To roll back to "+w.RollbackTarget.Version+": bakewatch rollback "+m.Watch+" --reason …")
 	}
 }
 
@@ -164,7 +164,7 @@ func addCommands(m *actions.Message, w *watcher.Watch) {
 		addPageLines(m, "To keep it live: bakewatch cancel "+m.Watch)
 	}
 	if r.RollbackTarget.Version == "" && w.Deployment.PreviousVersion == "" && m.Flag == "" && len(w.Plan.Rollbacks) > 0 {
-		addChatLines(m, "To have a version to go back to next time, announce with --previous, or set the executor's live.")
+		addChatLines(m, "To have a version to roll back to next time, announce with --previous, or set the executor's live.")
 	}
 }
 

@@ -67,7 +67,7 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		}
 		addChatLines(m, command)
 		if e.watchBefore != nil && e.watchBefore.Question != nil {
-			m.Lines = append(m.Lines, "The question whether to roll back is closed.")
+			m.Lines = append(m.Lines, "The approval request is closed.")
 			return pageAndChatAudiences
 		}
 		return chatAudienceOnly

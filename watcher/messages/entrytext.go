@@ -65,7 +65,7 @@ func DescribeEntry(e watcher.Entry) string {
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
 		return e.Deployment.Version + ": " + string(e.Deployment.Step) + prefixNonEmpty(" ", e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
 	}
-	return cmp.Or(e.Text, e.LiveMismatch.Text, string(e.Kind))
+	return cmp.Or(e.Text, e.LiveMismatch.Text, prefixNonEmpty("Recorded: ", strings.ReplaceAll(string(e.NoteTopic), "-", " ")), string(e.Kind))
 }
 
 func formatVoter(v authority.Vote) string {

@@ -26,7 +26,7 @@ func renderProposalNote(m *actions.Message, e messageContext) []actions.Audience
 	case e.NoteTopic == watcher.NoteTopicRollbackWaits:
 		m.Level, m.PageLines = actions.LevelUrgent, rest
 		addBackgroundOfNote(m, e)
-		addPageLines(m, fmt.Sprintf("If it is a false alarm: bakewatch wrong %s --reason …", m.Watch))
+		addPageLines(m, fmt.Sprintf("If it is a false alarm: bakewatch false-alarm %s --reason …", m.Watch))
 		return pageAndChatAudiences
 	case status.State == proposal.Undone:
 		m.Level, m.PageLines = actions.LevelUrgent, rest

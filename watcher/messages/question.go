@@ -33,16 +33,16 @@ func describeSharedVote(e messageContext) string {
 	isOfOutage := e.watchAfter.Ruling.BreachAttribution().SharedOutage != nil
 	switch joined := e.JoinedQuestion; {
 	case joined != nil && isOfOutage:
-		return fmt.Sprintf("A vote on question %d about the same outage counts here too.", joined.QuestionSeq)
+		return fmt.Sprintf("A vote on approval request %d about the same outage counts here too.", joined.QuestionSeq)
 	case joined != nil:
-		return fmt.Sprintf("A vote on question %d of the same release counts here too.", joined.QuestionSeq)
+		return fmt.Sprintf("A vote on approval request %d of the same release counts here too.", joined.QuestionSeq)
 	case isOfOutage:
 		return answerCountsForAll
 	}
 	return ""
 }
 
-const answerCountsForAll = "The answer counts for all deployments that this outage puts in question."
+const answerCountsForAll = "The answer counts for all deployments that this outage affects."
 
 // renderReminderOrEscalation reminds the voters of a question, or asks further ones.
 func renderReminderOrEscalation(m *actions.Message, e messageContext) []actions.Audience {

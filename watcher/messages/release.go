@@ -70,7 +70,7 @@ func describeWhatStays(version string, r authority.Ruling, outlook attention.Out
 	}
 	switch {
 	case r.ExpectedAutoRollback.IsPossible: // the forecast follows
-		return "the question ends"
+		return "the approval request ends"
 	case outlook == attention.WithEvidence:
 		return "Bakewatch rolls back only if it finds clearer evidence"
 	case outlook == attention.IfWorse:

@@ -218,7 +218,7 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 		m.Level, m.Lines = actions.LevelWarning, []string{e.watchAfter.DescribeVersion(), before, "To announce it: " + watcher.AnnounceCommand(e.Lane, d.Version)}
 	case e.Ledger != nil && e.Ledger.MayGoBackOnceMore(*d):
 		m.Level = actions.LevelWarning
-		m.Lines = append(m.Lines, d.Version+" was rolled back here before, and Helm brought it back. If it fails again, it can go back once more. Fix the version in your values.")
+		m.Lines = append(m.Lines, d.Version+" was rolled back here before, and Helm brought it back. If it fails again, it can be rolled back once more. Fix the version in your values.")
 	case e.watchAfter.WasRolledBackBefore:
 		m.Level = actions.LevelWarning
 		m.Lines = append(m.Lines, d.Version+" was rolled back here before. If it fails again, people decide.")

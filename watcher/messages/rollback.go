@@ -201,5 +201,5 @@ func explainWorsening(m *actions.Message, lane rules.LaneID, next string) []stri
 }
 
 func describeHowToClear(m *actions.Message) string {
-	return fmt.Sprintf("If %s wasn't the cause, lift its quarantine: bakewatch wrong %s --reason …", m.Version, m.Watch)
+	return fmt.Sprintf("If %s wasn't the cause, lift its quarantine: bakewatch false-alarm %s --reason …", m.Version, m.Watch)
 }

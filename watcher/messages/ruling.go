@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -38,7 +39,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 			addChatLines(m, guess.Explain()...)
 			return chatAudienceOnly
 		}
-		addChatLines(m, explainWaiting(*r), fmt.Sprintf("If rule %q were enforced, Bakewatch would %s.", r.DecidingRuleName, actionTextByPower[powerIfEnforced(e)]))
+		addChatLines(m, explainWaiting(*r), fmt.Sprintf("If rule %q were enforced, Bakewatch would %s.", phrase.Rule(w.Plan, r.DecidingRuleName), actionTextByPower[powerIfEnforced(e)]))
 		return chatAudienceOnly
 	}
 	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": %s. %s", symptom, describeCourse(w, e.At))

@@ -146,7 +146,7 @@ func describeInPlanTerms(e rules.Evaluation, plan *rules.Plan) string {
 	case spec.Kind == "adoption" && fall != "":
 		return fmt.Sprintf("%q %s.", spec.Name, fall)
 	}
-	return joinSentences(latency, fmt.Sprintf("The rule is %q.", spec.Name))
+	return joinSentences(latency, fmt.Sprintf("The rule is %q.", phrase.Rule(plan, spec.Name)))
 }
 
 // describeRemainingBreach is describeInPlanTerms for the deciding rule, if that is still breached.

@@ -135,7 +135,7 @@ func (s WatchStatus) ExplainPowerLimits() []string {
 	case isLimited && s.Outcome != "" && s.RollbackDecision == nil:
 		return []string{"It wasn't rolled back: " + limit.Reason}
 	case limit.Name == authority.BudgetPowerLimitName && s.Question != nil:
-		return []string{joinSentences(explainWaiting(s.RulingOrEmpty()), "That was so when people were asked. They decide even if it has room again.")}
+		return []string{joinSentences(explainWaiting(s.RulingOrEmpty()), "This rollback needs approval even if the budget resets.")}
 	}
 	return withoutEmpty([]string{explainWaiting(s.RulingOrEmpty())})
 }
@@ -148,7 +148,7 @@ func (s WatchStatus) ExplainWhyVersionStaysLive() []string {
 	case len(s.VotesWhenVersionKept) > 0:
 		return []string{watcher.DescribeVotes(s.VotesWhenVersionKept)}
 	case ruling.Power >= rules.PowerAsk:
-		return []string{"The question whether to roll back ended without enough votes."}
+		return []string{"The approval request ended without enough votes."}
 	}
 	return s.ExplainPowerLimits()
 }

@@ -135,5 +135,5 @@ func TestTheBudgetOfAnOpenQuestionIsThatOfItsStart(t *testing.T) {
 	s := newAskingStatus()
 	s.Ruling.MatchedAuthority.Power = rules.PowerAuto
 	s.Ruling.PowerLimits = []authority.PowerLimit{{Name: authority.BudgetPowerLimitName, MaxPower: rules.PowerAsk, Reason: "The budget is used up."}}
-	expect(t, strings.Join(s.ExplainPowerLimits(), "|"), "Asking first: The budget is used up. That was so when people were asked. They decide even if it has room again.")
+	expect(t, strings.Join(s.ExplainPowerLimits(), "|"), "Asking first: The budget is used up. This rollback needs approval even if the budget resets.")
 }

@@ -78,7 +78,7 @@ func (r release) checkElsewhere() finding {
 	case doubts[i].WatchSeq == 0:
 		return newNotMet("%s Release a fix as a new version.", text)
 	default:
-		return newNotMet("%s Release a fix as a new version, or report a false alarm: bakewatch wrong %d", text, doubts[i].WatchSeq)
+		return newNotMet("%s Release a fix as a new version, or report a false alarm: bakewatch false-alarm %d", text, doubts[i].WatchSeq)
 	}
 }
 

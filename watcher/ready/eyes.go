@@ -75,9 +75,9 @@ func (r release) checkHealth() finding {
 	case r.checkData().state != rules.ConditionMet:
 		return newUnknown("Metrics are missing.")
 	case r.Plan.JudgesOnlyPods():
-		return newMet("No watch reports trouble. Requests aren't judged.")
+		return newMet("No watch reports a regression. Requests aren't judged.")
 	case isAnyHealthy:
-		return newMet("No limit is broken.")
+		return newMet("No limit is exceeded.")
 	case isWorse != nil:
 		return newMet("Errors and durations are like half an hour ago.")
 	}

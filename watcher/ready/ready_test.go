@@ -215,7 +215,7 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 		changesByText{"no version": func(w *world) { forgetVersion(w); w.Deployment.KnownIssues = nil }},
 	},
 	"elsewhere": {
-		changesByText{"bakewatch wrong 3": (*world).rollBackInStaging},
+		changesByText{"bakewatch false-alarm 3": (*world).rollBackInStaging},
 		changesByText{"incomplete record in staging": func(w *world) { w.staging.Ledger.DamagedEntrySeq = 9 }},
 	},
 	"waves": {

@@ -17,7 +17,7 @@ func (r release) checkTarget() finding {
 	switch target := r.Preview.RulingInput.RollbackTarget; {
 	case r.Preview.HealthyBuild != watcher.Build{}:
 		return newNotMet("%s was healthy here with %s. This is another build, so it is no rollback, and it would take the name of the way back. "+
-			"To go back, name that build or none. Otherwise give it a new version.", r.Deployment.Version, r.Preview.HealthyBuild)
+			"To roll back, name that build or none. Otherwise give it a new version.", r.Deployment.Version, r.Preview.HealthyBuild)
 	case target.Version == "":
 		return newNotMet("%s To name the version that is live, add --previous VERSION.", cmp.Or(target.MissingReason, "No earlier version is known."))
 	case target.DoubtReason != "":
@@ -76,9 +76,9 @@ func (r release) checkQuarantine() finding {
 	case version == "":
 		return newUnknown("The request names no version.")
 	case r.Preview.IsQuarantined && r.Preview.DoubtOfBlame != "":
-		return newNotMet("%s was rolled back here. %s If it has damaged no data, clear it with bakewatch wrong.", version, r.Preview.DoubtOfBlame)
+		return newNotMet("%s was rolled back here. %s If it has damaged no data, clear it with bakewatch false-alarm.", version, r.Preview.DoubtOfBlame)
 	case r.Preview.IsQuarantined:
-		return newNotMet("%s was rolled back here. Release a fix as a new version, or report a false alarm with bakewatch wrong.", version)
+		return newNotMet("%s was rolled back here. Release a fix as a new version, or report a false alarm with bakewatch false-alarm.", version)
 	case r.Preview.SuspendedReason != "":
 		return newUnknown("%s", r.Preview.SuspendedReason)
 	default:

@@ -36,7 +36,7 @@ var statesByOutcome = map[watcher.WatchOutcome]State{
 func (r *Release) State() State {
 	switch {
 	case r.IsFalseAlarm:
-		return State{"False alarm", "was blamed by mistake"}
+		return State{"False alarm", "was flagged by mistake"}
 	case r.IsWorse:
 		return State{"Worse after rollback", "was rolled back, and that made things worse"}
 	case r.IsBlameInDoubt:

@@ -17,10 +17,12 @@ var decodedElsewhereType = reflect.TypeFor[DecodedElsewhere]()
 
 type structField struct {
 	tomlKey, description string
+	formerKey            string // still works, by RenameKey
 	value                reflect.Value
 }
 
-// listStructFields lists the fields that have a `toml` tag, including those of embedded structs.
+// listStructFields lists the fields that have a `toml` tag, including those of embedded structs. A tag `renamed` has the key
+// that files use today.
 func listStructFields(v reflect.Value) []structField {
 	var fields []structField
 	for i := range v.NumField() {
@@ -30,7 +32,12 @@ func listStructFields(v reflect.Value) []structField {
 		case f.Anonymous && key == "" && f.Type.Kind() == reflect.Struct:
 			fields = append(fields, listStructFields(v.Field(i))...)
 		case key != "" && key != "-" && f.IsExported():
-			fields = append(fields, structField{tomlKey: key, description: f.Tag.Get("doc"), value: v.Field(i)})
+			field := structField{tomlKey: key, description: f.Tag.Get("doc"), value: v.Field(i)}
+			if current := f.Tag.Get("renamed"); current != "" {
+				field.tomlKey, field.formerKey = current, key
+				field.description += " Its former name `" + key + "` still works."
+			}
+			fields = append(fields, field)
 		}
 	}
 	return fields

@@ -19,6 +19,11 @@ func GenerateSchema(pointer any) JSONSchemaMap {
 	properties := JSONSchemaMap{}
 	for _, f := range listStructFields(reflect.ValueOf(pointer).Elem()) {
 		properties[f.tomlKey] = f.jsonSchema()
+		if f.formerKey != "" {
+			former := f.jsonSchema()
+			former["description"] = "The former name of " + f.tomlKey + "."
+			properties[f.formerKey] = former
+		}
 	}
 	return JSONSchemaMap{"type": "object", "properties": properties, "additionalProperties": false}
 }

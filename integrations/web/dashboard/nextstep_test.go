@@ -60,7 +60,7 @@ func TestCountdownToAnAutomaticRollbackStopsWithoutMetrics(t *testing.T) {
 	})
 	l.expectTextsInOrder(t, "/", "1 min 00 s until the rollback")
 	l.loseMetrics()
-	l.expectTextsInOrder(t, "/", "10 min 00 s left to answer", "the question ends. If it sees the breach again, Bakewatch may roll back by itself.")
+	l.expectTextsInOrder(t, "/", "10 min 00 s left to answer", "the approval request ends. If it sees the breach again, Bakewatch may roll back by itself.")
 }
 
 func TestKeptVersionIsShownAsKeptAndThenAsWell(t *testing.T) {

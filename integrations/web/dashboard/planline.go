@@ -3,6 +3,7 @@ package dashboard
 import (
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/record"
 )
@@ -43,14 +44,15 @@ func (line *planLine) addPlan(plan *rules.Plan, proposing []record.RuleTrackReco
 		line.Authorities = appendNew(line.Authorities, clause.Power.String())
 	}
 	for _, spec := range plan.Rules {
-		name := spec.Name
+		name := phrase.Rule(plan, spec.Name)
+		withMode := name
 		if spec.EnforcementMode != rules.ModeEnforce {
-			name += " (" + spec.EnforcementMode.String() + ")"
+			withMode += " (" + spec.EnforcementMode.String() + ")"
 		}
-		line.Rules = appendNew(line.Rules, name)
+		line.Rules = appendNew(line.Rules, withMode)
 		for _, r := range proposing {
 			if r.RuleName == spec.Name && r.EnforcementMode == spec.EnforcementMode && plan.CoversEnvironment(r.Environment) {
-				line.Proposals = appendNew(line.Proposals, spec.Name+": "+r.PowerProposal.PlanSettingToWrite)
+				line.Proposals = appendNew(line.Proposals, name+": "+r.PowerProposal.PlanSettingToWrite)
 			}
 		}
 	}

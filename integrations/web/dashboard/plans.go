@@ -157,7 +157,7 @@ func explainPlan(set PlanSet, plan rules.Plan, records []record.RuleTrackRecord)
 	lines, first := slices.Collect(strings.Lines(text.Authorities+text.Rest)), min(len(plan.Authorities)+2, strings.Count(text.Authorities, "\n"))
 	p.Authorities, p.Rest = lines[:first], lines[first:]
 	for i, spec := range plan.Rules {
-		rule := explainedRule{Name: spec.Name, Mode: spec.EnforcementMode.String()}
+		rule := explainedRule{Name: phrase.Rule(&plan, spec.Name), Mode: spec.EnforcementMode.String()}
 		rule.Sentence, rule.Details, _ = strings.Cut(strings.ReplaceAll(text.Rules[i], "\n    ", "\n"), "\n")
 		rule.Limits = strings.Join(limitOptionPattern.FindAllString(rule.Details, -1), ", ")
 		for _, r := range records {

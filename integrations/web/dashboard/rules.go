@@ -4,6 +4,7 @@ import (
 	"html/template"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/plot"
@@ -11,6 +12,7 @@ import (
 
 type shownRule struct {
 	rules.Evaluation
+	Name        string // as people call it
 	IndexInPlan int
 	State       state
 	Plot        plot.Plot
@@ -25,6 +27,7 @@ func (r shownRule) LargePlot() template.HTML  { return r.Plot.SVG(plot.Large) }
 func (w *shownWatch) Rules() (shown []shownRule) {
 	for i, p := range plot.OfWatch(w.WatchView, w.Now) {
 		rule := shownRule{Evaluation: w.Evaluations[i], IndexInPlan: i, State: stateOfRule(w.Evaluations[i]), Plot: p}
+		rule.Name = phrase.Rule(w.Plan, rule.RuleName)
 		if w.Phase == watcher.PhaseClosed {
 			rule.State = rule.State.inPastTense()
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// A period has a single step for stepMinutes, and a minute for fineMinutes or while a rule sees trouble. Then it has coarseMinutes.
+	// A period has a single step for stepMinutes, and a minute for fineMinutes or while a rule sees a regression. Then it has coarseMinutes.
 	stepMinutes, fineMinutes, coarseMinutes = 2, 6, 5
 	// troubledStepMinutes keep the steps in which trouble began until a test has proven it.
 	troubledStepMinutes = 6

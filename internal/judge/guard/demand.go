@@ -58,5 +58,5 @@ func oneTenant(c *Case) *Limit {
 	if c.Demand.Label == "" {
 		return nil
 	}
-	return limit(Ask, "The trouble is limited to some values of %s, so their own requests may cause it.", c.Demand.Label)
+	return limit(Ask, "The regression is limited to some values of %s, so their own requests may cause it.", c.Demand.Label)
 }

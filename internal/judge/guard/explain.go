@@ -143,7 +143,7 @@ func (c *Case) listSignsOfBlame() (signs []string) {
 		signs = append(signs, "The instances broke one after another.")
 	}
 	if c.Incident.IsOpen() {
-		signs = append(signs, "The release before it had this trouble too.")
+		signs = append(signs, "The release before it had this regression too.")
 	}
 	if c.Course.Returns >= returnsOfPattern {
 		signs = append(signs, fmt.Sprintf("It has come back %d times.", c.Course.Returns))

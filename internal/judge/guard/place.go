@@ -18,9 +18,9 @@ func beganBefore(c *Case) *Limit {
 	case c.AreOldFine():
 		return nil
 	case c.hasWorsenedLastingHarm(): // a fix may start cold into a backlog
-		return limit(Ask, "The version before had a part of this trouble, and the rest may be a start.").until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
+		return limit(Ask, "The previous version had a part of this regression, and the rest may be a cold start.").until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
 	case c.wasAsBadBefore() && c.hasOutlastedEarlierTrouble():
-		return limit(Ask, "There was trouble before the deployment too, but its cause seems to be over. What is left may be this version's.")
+		return limit(Ask, "The service was degraded before the deployment too, but that cause seems to be over. What is left may be this version's.")
 	case c.wasAsBadBefore(): // by the course
 		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(cmp.Or(c.Before.OfTarget, c.Before.Level)))
 	case c.Before.IsBadByRule && !c.Incident.IsOpen(): // after bad releases, the rule has seen those, and not the rollback's target
@@ -108,7 +108,7 @@ func mayBeOfBadVersion(c *Case) *Limit {
 	if !c.followsBadVersion() || !c.Old.IsMixedIn || r.Rollout.HasFailed || !c.Scale().Suffers(c.Before.Level) {
 		return nil
 	}
-	l := limit(Ask, "The version before had this trouble, and its instances may still serve.")
+	l := limit(Ask, "The previous version had this regression, and its instances may still serve.")
 	switch {
 	case r.Rollout.EndedAt.IsZero():
 		return l

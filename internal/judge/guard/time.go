@@ -77,7 +77,7 @@ func beganLate(c *Case) *Limit {
 	if c.isMajorOutage() {
 		wait = WaitInMajorOutage(c.Release)
 	}
-	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", phrase.Minutes(c.cleanSinceDeployment())).until(since.Add(wait))
+	return limit(Ask, "It began %s after the deployment, so an unrelated outage may be the cause.", phrase.Minutes(c.cleanSinceDeployment())).until(since.Add(wait))
 }
 
 // cleanSinceDeployment rounds the healthy time to the onset, which the same message names, if both are about the same.

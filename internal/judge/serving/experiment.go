@@ -307,7 +307,7 @@ func (x *Experiment) describeRemains(share float64) string {
 		where = ", on " + rules.JoinAnd(names)
 	}
 	if !x.labelsTell {
-		return fmt.Sprintf("Only processes that the rollback hasn't replaced have the trouble. They serve %s of the requests%s.", size, where)
+		return fmt.Sprintf("Only processes that the rollback hasn't replaced are still degraded. They serve %s of the requests%s.", size, where)
 	}
 	return fmt.Sprintf("%s still serves %s of the requests%s.", cmp.Or(x.From, "The bad version"), size, where)
 }

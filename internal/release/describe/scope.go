@@ -35,7 +35,7 @@ func Scope(w *release.Whole) (lines []string) {
 		lines = append(lines, "A rollback includes all of "+Title(w)+".")
 	}
 	if w.GoesTogether && w.MayLeaveRest {
-		lines = append(lines, "The ConfigMaps and CronJobs of "+Title(w)+" go back too. If more has changed, Bakewatch asks afterwards.")
+		lines = append(lines, "The ConfigMaps and CronJobs of "+Title(w)+" are rolled back too. If more has changed, Bakewatch asks afterwards.")
 	}
 	staying := Staying(w)
 	if len(staying) > 0 {

@@ -122,7 +122,7 @@ func (e *evidence) DescribeProbes() (useful, useless []string) {
 }
 
 func (e *evidence) describeWorth(p *probe) string {
-	const onlyAsks = ", so it can only lead to a question"
+	const onlyAsks = ", so a rollback needs approval"
 	switch {
 	case p.failure != nil:
 		return "fails now"

@@ -72,7 +72,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(time.Time, []rules.QueryResult) ru
 	})
 	if len(e.open) > 0 {
 		result.Verdict, result.Reason = rules.VerdictBreached, judged.Describe(e.open)
-		result.Note(guard.WeakSign, "A caller's trouble alone rolls nothing back.")
+		result.Note(guard.WeakSign, "A caller's regression alone rolls nothing back.")
 	}
 	return result.Limited()
 }

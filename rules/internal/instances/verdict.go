@@ -79,7 +79,7 @@ func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group)
 	hadOldThisTrouble := e.wasBadVersionLive && e.incident.Of(e.settings.Name).IsOpen()
 	switch {
 	case guard.BadStandby.Applies(hadOldThisTrouble && areReplaced):
-		doubt(result, result.Reason+" The version before had this trouble, and new instances have taken their place.")
+		doubt(result, result.Reason+" The previous version had this regression, and new instances have taken their place.")
 	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
 		result.Note(guard.UnknownVersion, "They may still run the bad version before this one.")
 	case areFewKnown && e.version.without(failing).has((*instance).hasVersion):

@@ -136,7 +136,7 @@ func Describe(all []Finding, isProven bool) string {
 	switch {
 	case isProven:
 	case first.IsOnHold:
-		sentences = append(sentences, first.Name()+" alone is no breach: the control group or other services may have the same trouble.")
+		sentences = append(sentences, first.Name()+" alone is no breach: the control group or other services may have the same regression.")
 	case first.MayBeBlip:
 		sentences = append(sentences, first.Name()+" alone is no breach yet: this service has recovered from such spikes before.")
 	}

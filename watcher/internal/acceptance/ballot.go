@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -34,6 +35,7 @@ func (b Book) HasVote(v authority.Vote) bool {
 
 // Count returns the acceptance after a vote to accept or to take that back, or why the vote doesn't count.
 func (b Book) Count(v authority.Vote, on Ballot) (Acceptance, error) {
+	v.Terms.Rule = phrase.ResolveRule(&on.Plan, v.Terms.Rule)
 	if err := cmp.Or(v.Terms.Check(), on.checkTerms(v)); err != nil {
 		return Acceptance{}, err
 	}
@@ -103,7 +105,7 @@ func (b Book) findOrPropose(t ceiling.Terms, on Ballot) (Acceptance, error) {
 	case finding.Verdict != rules.VerdictBreached:
 		return Acceptance{}, fmt.Errorf("%s has no such finding to accept; ahead of time, use the label accept", d.Version)
 	case len(proposed) == 0:
-		return Acceptance{}, fmt.Errorf("the finding of %q can't be accepted, like any broken limit, crash or major outage: change the plan, or answer keep", rule)
+		return Acceptance{}, fmt.Errorf("the finding of %q can't be accepted, like any exceeded limit, crash or major outage: change the plan, or answer keep", rule)
 	}
 	ceilings, err := t.Narrow(proposed)
 	switch {

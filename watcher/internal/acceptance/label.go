@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -30,6 +31,7 @@ func (b Book) ReadLabel(d rules.Deployment, plan rules.Plan, now time.Time) (Acc
 			return Acceptance{}, fmt.Errorf("policy %q forbids it", policy.Name)
 		}
 	}
+	terms.Rule = phrase.ResolveRule(&plan, terms.Rule)
 	c, err := terms.Ceiling()
 	spec, _ := plan.FindRule(terms.Rule)
 	unit, hasUnit := unitByKind[spec.Kind]

@@ -93,7 +93,7 @@ func Next(run control.Run, f Facts) (Step, bool) {
 	}
 	if f.Report.Serves && run.ServesAt.IsZero() {
 		run.ServesAt = f.Now
-		text := fmt.Sprintf("%s It shows whether the trouble comes from the release, and is stopped within %s.", run, rules.Duration(control.Lifetime))
+		text := fmt.Sprintf("%s It shows whether the release causes the regression, and is stopped within %s.", run, rules.Duration(control.Lifetime))
 		return Step{Serves, text, run}, true
 	}
 	return Step{}, false

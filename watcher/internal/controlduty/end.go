@@ -47,7 +47,7 @@ func findEnd(run control.Run, f Facts) end {
 		return without("Its time is up.")
 	case f.Evaluations == nil, f.IsRoundPartial:
 	case !isAwaited:
-		return without("The trouble is no longer seen.")
+		return without("The regression has ended.")
 	case !hasUsers && !run.ServesAt.IsZero() && f.Now.Sub(run.ServesAt) >= timeToGetUsers:
 		text := fmt.Sprintf("The watch goes on without a control. After %s, Prometheus shows too few requests of %s. Check that it keeps running, gets its share, is scraped, and has its version's label.",
 			rules.Duration(timeToGetUsers), run.Version)

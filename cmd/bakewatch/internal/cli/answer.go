@@ -54,7 +54,7 @@ If the question changes before your vote arrives, the vote is refused.`,
 	cmd.Flags().StringVar(&vote.Terms.Rule, "rule", "", "the rule to accept (default: the one that decided)")
 	cmd.Flags().StringVar(&vote.Terms.Route, "route", "", "accept only this route of the finding")
 	cmd.Flags().StringVar(&vote.Terms.UpTo, "up-to", "", "the ceiling to accept, such as 400ms (default: as the message says)")
-	cmd.Flags().Uint64Var(&vote.QuestionSeq, "question", 0, "number of the question (default: the open one)")
+	cmd.Flags().Uint64Var(&vote.QuestionSeq, "question", 0, "number of the approval request (default: the open one)")
 	return p.addConnectionFlags(cmd)
 }
 
@@ -113,9 +113,9 @@ func (p *Program) castVote(ctx context.Context, desk watcher.Desk, ref watcher.W
 		case c != nil:
 			vote.QuestionSeq, ref = c.DefaultQuestionSeq(vote.Choice), watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(c.Seq, 10)}
 		case asked.Question == nil && vote.Choice == authority.ChoiceWithdrawVote:
-			return withErrorHint(fmt.Errorf("%s has no open question (%s)", ref.NumberEventIDOrService, describeWatchState(asked)), "to withdraw an approval or a rejection, add --version")
+			return withErrorHint(fmt.Errorf("%s has no open approval request (%s)", ref.NumberEventIDOrService, describeWatchState(asked)), "to withdraw an approval or a rejection, add --version")
 		case asked.Question == nil:
-			return withErrorHint(fmt.Errorf("%s has no open question (%s)", ref.NumberEventIDOrService, describeWatchState(asked)), "for its state: bakewatch show %s", formatWatchRefArguments(ref))
+			return withErrorHint(fmt.Errorf("%s has no open approval request (%s)", ref.NumberEventIDOrService, describeWatchState(asked)), "for its state: bakewatch show %s", formatWatchRefArguments(ref))
 		default:
 			vote.QuestionSeq = asked.Question.QuestionSeq
 		}
@@ -127,7 +127,7 @@ func (p *Program) castVote(ctx context.Context, desk watcher.Desk, ref watcher.W
 	case err != nil && vote.Choice == earlypass.Choice:
 		return p.withRefusalHint(err, "for its state: bakewatch show %s", formatWatchRefArguments(ref))
 	case err != nil:
-		return p.withRefusalHint(err, "to see the open question: bakewatch show %s", formatWatchRefArguments(ref))
+		return p.withRefusalHint(err, "to see the open approval request: bakewatch show %s", formatWatchRefArguments(ref))
 	case p.outputFormat == outputFormatJSON:
 		return p.printJSON(w)
 	}

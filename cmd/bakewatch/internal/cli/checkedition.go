@@ -155,7 +155,7 @@ func (e *editionChanges) addPlan(before, after rules.Plan) {
 	}
 	e.addConfigMaps(before, after)
 	if after.Paging.Once && !before.Paging.Once {
-		addChange(&e.Pages, before.Service, "A rollback that people know of doesn't page, nor a question within 2m of an automatic one (page_once).")
+		addChange(&e.Pages, before.Service, "A rollback that people know of doesn't page, nor an approval request within 2m of an automatic one (page_once).")
 	}
 	if !slices.Equal(before.NotificationChannels.PagingChannels, after.NotificationChannels.PagingChannels) {
 		addChange(&e.More, before.Service, "Pages also go to %s, from [notify] in the config file (merge_rules).", rules.JoinAnd(after.NotificationChannels.PagingChannels))

@@ -53,7 +53,7 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 				return &exitError{exitCode: exitCodeUsage, err: errors.New("--control has its own deployments"), hint: "leave out --bad, --outage, --ask, --answer and --no-events"}
 			}
 			if outage && behaviour != shop.BehaviorGood {
-				return &exitError{exitCode: exitCodeUsage, err: errors.New("--outage needs a good version: it shows that Bakewatch doesn't blame it"), hint: "add --bad none"}
+				return &exitError{exitCode: exitCodeUsage, err: errors.New("--outage needs a good version: it shows that Bakewatch doesn't flag it"), hint: "add --bad none"}
 			}
 			if noEvents && behaviour == shop.BehaviorDead {
 				return &exitError{exitCode: exitCodeUsage, err: errors.New("a version that never starts has no series, so it can't be discovered"), hint: "leave out --no-events"}

@@ -106,7 +106,7 @@ func (p *Program) printRulingExplanation(w watcher.WatchView, reference string) 
 		out.printSection("Rules", []string{"What they saw isn't stored anymore."})
 	}
 	for _, rule := range explanation.RuleExplanations {
-		title := fmt.Sprintf("Rule %q: %s", rule.Evaluation.RuleName, rule.Evaluation.Verdict)
+		title := fmt.Sprintf("Rule %q: %s", phrase.Rule(w.Plan, rule.Evaluation.RuleName), rule.Evaluation.Verdict)
 		if at := rule.Evaluation.EvaluatedInstant; !at.IsZero() {
 			title += " at " + formatTime(at, p.now())
 		}
@@ -128,9 +128,9 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 	if d := w.RollbackDecision; d != nil && d.DecisionMethod == watcher.DecidedWithRelease && r.Release != nil {
 		return append(slices.Clone(r.Reasons), fmt.Sprint("The rollback was decided for the whole release: bakewatch explain ", r.Release.Lead.WatchSeq), w.VerificationText)
 	}
-	because := fmt.Sprintf("Rule %q is breached.", r.DecidingRuleName)
+	because := fmt.Sprintf("Rule %q is breached.", phrase.Rule(w.Plan, r.DecidingRuleName))
 	if r.IsForMissingData {
-		because = fmt.Sprintf("Rule %q has no data.", r.DecidingRuleName)
+		because = fmt.Sprintf("Rule %q has no data.", phrase.Rule(w.Plan, r.DecidingRuleName))
 	}
 	clause := "No [[authority]] in the plan matches, so Bakewatch only notifies."
 	if r.AuthorityIndex >= 0 {
@@ -166,7 +166,7 @@ func (r ruleExplanation) formatEvidenceAndSettings() []string {
 		text := fmt.Sprintf("%s: %s (%s of %s). Usual: %s.", o.Service, quantity.Format(o.BadRatio(), quantity.UnitRatio),
 			quantity.FormatNumber(o.BadEvents), quantity.FormatNumber(o.TotalEvents), quantity.Format(o.UsualBadShare, quantity.UnitRatio))
 		if o.IncreaseAboveNormal > 0 {
-			text += " This increase isn't blamed on the deployment."
+			text += " This increase doesn't count against the deployment."
 		}
 		lines = append(lines, text)
 	}

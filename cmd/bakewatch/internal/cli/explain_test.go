@@ -55,7 +55,7 @@ Decision
 Rule "5xx": breached at 11:58
   4.1% of requests fail (41 of 1,000).
   Limit: 1%.
-  search: 0.5% (10 of 2,000). Usual: 0.1%. This increase isn't blamed on the deployment.
+  search: 0.5% (10 of 2,000). Usual: 0.1%. This increase doesn't count against the deployment.
   cart: 0.1% (2 of 2,000). Usual: 0.1%.
   The cause is unclear. payments 3.1.0 went live when it began.
   Kind: error-rate, severity: critical, mode: enforce, window: 5m.

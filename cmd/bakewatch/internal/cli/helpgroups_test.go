@@ -17,6 +17,9 @@ func TestHelpHasEachCommandAndFlagOnce(t *testing.T) {
 			t.Errorf("%s stands %d times", c.Name(), count)
 		}
 		usage := formatFlags(c)
+		if strings.Contains(usage, "help connection") {
+			usage += newConnectionTopic().Long
+		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			if lines := regexp.MustCompile(`(?m)^ +(-\w, )?--`+f.Name+`[ \[]`).FindAllString(usage, -1); !f.Hidden && len(lines) != 1 {
 				t.Errorf("%s --%s stands %d times", c.Name(), f.Name, len(lines))
@@ -27,9 +30,9 @@ func TestHelpHasEachCommandAndFlagOnce(t *testing.T) {
 
 func TestCommandsOfOtherToolsSuggestOurs(t *testing.T) {
 	t.Parallel()
-	for theirs, ours := range map[string]string{"status": "show", "pause": "disarm", "promote": "answer", "validate": "check"} {
+	for theirs, ours := range map[string]string{"status": "show", "pause": "disarm", "promote": "answer", "validate": "check", "silence": "disarm", "mute": "disarm", "ack": "answer"} {
 		var out bytes.Buffer
-		if code := Run(t.Context(), []string{theirs}, nil, &out, &out); code != 2 || !strings.Contains(out.String(), ours) {
+		if code := Run(t.Context(), []string{theirs}, nil, &out, &out); code != 2 || !strings.Contains(out.String(), "\t"+ours) || strings.Contains(out.String(), "\tarm") {
 			t.Errorf("%s: exit %d: %s", theirs, code, &out)
 		}
 	}

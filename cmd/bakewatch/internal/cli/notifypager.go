@@ -18,7 +18,7 @@ type testedKind struct {
 
 // examplesBySeverity continue "as for".
 var examplesBySeverity = map[paging.Severity]string{
-	paging.Info: "a message to chat", paging.Warning: "an automatic rollback", paging.Critical: "a question or a major outage",
+	paging.Info: "a message to chat", paging.Warning: "an automatic rollback", paging.Critical: "an approval request or a major outage",
 }
 
 // testPager resolves each alert before it opens the next. The first is an info, whose receipts the result has as those of any channel.

@@ -66,7 +66,7 @@ func TestAnswer(t *testing.T) {
 		b := newCLITest(t)
 		b.fakeDesk.watches = []watcher.WatchView{newBakingTestWatch()}
 		b.runAndExpectExitCode(exitCodeFailed, "answer", "checkout", "keep")
-		b.expectStderrContains("checkout has no open question (baking)", "bakewatch show checkout")
+		b.expectStderrContains("checkout has no open approval request (baking)", "bakewatch show checkout")
 		if len(b.fakeDesk.recordedCalls) != 0 {
 			t.Errorf("called %q", b.fakeDesk.recordedCalls)
 		}

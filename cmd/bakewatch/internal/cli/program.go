@@ -35,6 +35,7 @@ func (p *Program) Run(ctx context.Context, args []string) int {
 	p.stdout, p.stderr = printable.Writer{Raw: p.stdout}, printable.Writer{Raw: p.stderr}
 	root := NewRootCommand(p)
 	root.SetArgs(args)
+	suggestOnlyOurName(root, args)
 	command, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return 0

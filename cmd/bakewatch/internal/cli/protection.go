@@ -87,7 +87,7 @@ func (p *Program) listProtection(ctx context.Context, desk watcher.Desk, owner s
 func describeDetails(p *watcher.Protection) string {
 	text := p.Reason
 	if p.Target != "" {
-		text = strings.TrimSpace("It would go back to " + p.Target + ". " + text)
+		text = strings.TrimSpace("It would be rolled back to " + p.Target + ". " + text)
 	}
 	if p.DependsOn != "" {
 		text += " That depends on " + p.DependsOn + "."

@@ -41,7 +41,7 @@ func newAskReadyCommand(p *Program) *cobra.Command {
 		Long: `Ask whether a version may be deployed now. This prints a line for each condition, and asks for the approvals that are due.
 Exit codes: 0 yes, 1 no, 2 wrong command line, 3 no answer from the daemon.
 
-Other servers get 800ms, and what is late is "can't tell". Their answers are reused for 10s, so ask again.
+Each external check times out after 800ms, and reports "can't tell". Their answers are reused for 10s, so ask again.
 Only the executor kubernetes knows the artifact: it looks for the revision, not into the registry.
 
 Each service keeps evidence and approvals of 8 versions for an environment, for at least 30 days, with

@@ -78,7 +78,7 @@ See docs/reference/replay.md.`,
 		}),
 	}
 	flags := cmd.Flags()
-	flags.Var(&o.since, "since", "how far to go back, such as 90d")
+	flags.Var(&o.since, "since", "how far to look back, such as 90d")
 	flags.StringVar(&o.until, "until", "", "when the period ends, such as 2026-01-31T00:00:00Z (default: now)")
 	flags.StringVarP(&o.environment, "environment", "e", "", "environment (default: production, or a plan's first)")
 	flags.StringVar(&o.deploymentSource, "from", fromVersions, "where to find deployments: versions, replicasets, journal or the path of a CSV file")

@@ -127,8 +127,8 @@ func (r *historyReplay) findAndReplayDeployments(ctx context.Context) (*backtest
 	}
 	isBad := func(result backtest.Result) bool { return result.IsBad }
 	if r.options.deploymentSource != fromJournal && slices.ContainsFunc(results, isBad) {
-		r.notes = append(r.notes, "This doesn't know what bakewatch wrong has said, so a release that a false alarm took back counts as bad. "+
-			"bakewatch replay --from journal knows it.")
+		r.notes = append(r.notes, "Mistaken rollbacks count as bad releases here. "+
+			"To leave out those that you reported as false alarms: bakewatch replay --from journal")
 	}
 	if err == nil {
 		err = r.measureTroubles(ctx, results)
@@ -151,7 +151,7 @@ func (r *historyReplay) findAndReplayDeployments(ctx context.Context) (*backtest
 
 // measureTroubles asks for plots only if they are shown.
 func (r *historyReplay) measureTroubles(ctx context.Context, results []backtest.Result) error {
-	defer r.startProgressBar("Measuring the trouble").finish()
+	defer r.startProgressBar("Measuring the impact").finish()
 	c := backtest.Config{Simulation: r.newSimulationConfig(r.plans), Period: r.period}
 	backtest.MeasureSpared(ctx, c, results)
 	if r.options.format != "html" {

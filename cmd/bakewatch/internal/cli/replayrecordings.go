@@ -26,7 +26,7 @@ func (r *recordingOptions) newFlagSet() *pflag.FlagSet {
 	flags.DurationVar(&r.evaluationInterval, "interval", 0, "with --incidents: how often the rules are evaluated (default 1m, or the length of a row if that is shorter)")
 	flags.DurationVar(&r.assumedHealthyDeploymentSchedule.Interval, "every", incidents.DefaultHealthyDeploymentInterval, "with --incidents: time between assumed healthy deployments; 0 assumes none")
 	flags.DurationVar(&r.assumedHealthyDeploymentSchedule.RequiredHistory, "history", incidents.DefaultHistoryBeforeFirstDeployment, "with --incidents: how much must be recorded before the first assumed deployment")
-	flags.StringVar(&r.falseAlarmRate, "false-alarms", "1 in 1000", "with --incidents: share of healthy deployments that may be blamed by chance")
+	flags.StringVar(&r.falseAlarmRate, "false-alarms", "1 in 1000", "with --incidents: share of healthy deployments that may be flagged by chance")
 	return flags
 }
 

@@ -38,8 +38,8 @@ error budget. Reports reach back as far as the journal, and about 60,000 release
   bakewatch report 4711`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case !slices.Contains([]string{"html", "md", "json", "csv"}, format):
-				return fmt.Errorf("unknown --format %q: use html, md, json or csv", format)
+			case !slices.Contains([]string{"html", "md", "json", "csv", "excel"}, format):
+				return fmt.Errorf("unknown --format %q: use html, md, json, csv or excel", format)
 			case since <= 0:
 				return fmt.Errorf("--since %s is no period: use one such as 30d", since)
 			}
@@ -76,7 +76,7 @@ error budget. Reports reach back as far as the journal, and about 60,000 release
 	cmd.Flags().StringVarP(&scope.Service, "service", "s", "", "only this service")
 	cmd.Flags().StringVarP(&scope.Environment, "environment", "e", "", "environment (default: production, or the one most like it)")
 	addOwnerFlag(cmd, &scope.Owner)
-	cmd.Flags().StringVar(&format, "format", "md", "html, md, json, or csv for a row for each release")
+	cmd.Flags().StringVar(&format, "format", "md", "html, md, json, csv for a row for each release, or excel for that CSV with a byte order mark")
 	addFromJournalFlag(cmd, &fromJournal)
 	return p.addConnectionFlags(cmd)
 }
@@ -91,11 +91,18 @@ func (p *Program) printPeriodReport(r report.Report, format string) error {
 		return p.printJSON(r)
 	case format == "html":
 		return dashboard.WriteReportFile(p.stdout, r)
-	case format == "csv":
-		return releasetable.WriteCSV(p.stdout, r.Releases, r.To.Location())
+	case format == "csv", format == "excel":
+		return p.printCSV(format, r.Releases, r.To.Location())
 	}
 	_, err := io.WriteString(p.stdout, r.Markdown())
 	return err
+}
+
+func (p *Program) printCSV(format string, releases []*report.Release, zone *time.Location) error {
+	if format == "excel" {
+		fmt.Fprint(p.stdout, releasetable.ByteOrderMark)
+	}
+	return releasetable.WriteCSV(p.stdout, releases, zone)
 }
 
 func (p *Program) printReleaseReport(history *report.History, id, format string) error {
@@ -110,8 +117,8 @@ func (p *Program) printReleaseReport(history *report.History, id, format string)
 		}{r, listFiguresOfRelease(r)})
 	case format == "html":
 		return dashboard.WriteReleaseFile(p.stdout, r, p.now().Location())
-	case format == "csv":
-		return releasetable.WriteCSV(p.stdout, []*report.Release{r}, p.now().Location())
+	case format == "csv", format == "excel":
+		return p.printCSV(format, []*report.Release{r}, p.now().Location())
 	}
 	_, err := io.WriteString(p.stdout, r.Markdown(p.now().Location()))
 	return err

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -15,6 +16,12 @@ func TestReportSaysTheSameInEveryFormat(t *testing.T) {
 		b.expectStdoutContains("25 deployments, 5 failed", "20%", "1 a day")
 		b.runAndExpectExitCode(0, "report", "1", "--format", format)
 		b.expectStdoutContains("The votes were enough to roll back to 1.", "Time to detect", "3 min")
+	}
+	for format, start := range map[string]string{"csv": "watch,", "excel": "\uFEFFwatch,"} {
+		b.runAndExpectExitCode(0, "report", "--format", format)
+		if !strings.HasPrefix(b.stdout.String(), start) {
+			t.Errorf("%s: got %q", format, b.stdout.String())
+		}
 	}
 	b.runAndExpectExitCode(0, "report", "--since", "7d", "--service", "checkout", "--output", "json")
 	if got := decodeStdoutJSON[report.Report](b); len(got.Releases) != 7 {

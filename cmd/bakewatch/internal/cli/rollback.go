@@ -37,7 +37,7 @@ If you are one of them, this is your vote.
 After the watch has ended, you confirm both versions: at a prompt, or with --from and --to. The command
 fails if another version is live by then, so you can safely repeat it.
 
-To go back to another version that served here, name it with --to and add --choose.
+To roll back to another version that served here, name it with --to and add --choose.
 
 With --release, everything that was released with it goes back too, under the strictest of their plans.
 That also tries again where a part's rollback failed. Name the parts of other owners with --with.`,
@@ -55,8 +55,8 @@ That also tries again where a part's rollback failed. Name the parts of other ow
 	}, watchAction{prepare: prepare, send: watcher.Desk.OpenRollbackQuestion})
 	cmd.Flags().BoolVar(&flags.WholeRelease, "release", false, "roll back all parts of its release that are still live")
 	cmd.Flags().StringVar(&flags.FromVersion, "from", "", "the version to undo; fails if another one is live")
-	cmd.Flags().StringVar(&flags.ToVersion, "to", "", "the version to go back to; fails if Bakewatch would choose another one")
-	cmd.Flags().BoolVar(&flags.ChoosesTarget, "choose", false, "go back to the version of --to, even if Bakewatch would choose another one")
+	cmd.Flags().StringVar(&flags.ToVersion, "to", "", "the version to roll back to; fails if Bakewatch would choose another one")
+	cmd.Flags().BoolVar(&flags.ChoosesTarget, "choose", false, "roll back to the version of --to, even if Bakewatch would choose another one")
 	cmd.Flags().StringSliceVar(&with, "with", nil, "with --release, also take this `service` of another owner")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	return cmd
@@ -130,6 +130,6 @@ func (s watchSummarizer) addLateRollback(summary *watchSummary) {
 // addAlternative offers the version that was live for long, and that the rollback would skip.
 func (s watchSummarizer) addAlternative(summary *watchSummary) {
 	if version := s.RulingOrEmpty().RollbackTarget.Alternative; version != "" && s.Outcome == "" && s.RollbackDecision == nil {
-		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To go back to " + version + " instead", watcher.ChooseCommand(s.WatchSeq, s.Version, version)})
+		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To roll back to " + version + " instead", watcher.ChooseCommand(s.WatchSeq, s.Version, version)})
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -66,7 +67,7 @@ func (p *Program) printWatch(w watcher.WatchView, reference string) error {
 	if len(w.Evaluations) > 0 {
 		rows := make([]tableRow, len(w.Evaluations))
 		for i, e := range w.Evaluations {
-			rows[i] = tableRow{style: styleForVerdict(e.Verdict), cells: []string{e.Verdict.String(), e.RuleName, rules.FirstSentenceWithoutPeriod(e.Reason)}}
+			rows[i] = tableRow{style: styleForVerdict(e.Verdict), cells: []string{e.Verdict.String(), phrase.Rule(w.Plan, e.RuleName), rules.FirstSentenceWithoutPeriod(e.Reason)}}
 		}
 		out.printSection("Rules", nil)
 		out.printTable("  ", nil, rows)

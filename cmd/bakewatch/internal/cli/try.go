@@ -51,7 +51,7 @@ Exits 0 if the report is complete, whatever it says.`,
 		}),
 	}
 	t.addFileFlags(cmd)
-	cmd.Flags().Var(&t.since, "since", "how far to go back, such as 90d")
+	cmd.Flags().Var(&t.since, "since", "how far to look back, such as 90d")
 	cmd.Flags().StringVar(&t.cacheFolder, "cache", "", "keep Prometheus' answers in this folder for later replays")
 	cmd.Flags().BoolVar(&t.opensReport, "open", true, "open the report in a browser, if this is a terminal on a desktop")
 	return cmd

@@ -53,7 +53,7 @@ func TestTryFindsABadRestartInTwoHoursAndOverwritesNothing(t *testing.T) {
 		}
 	}
 	r := newTryTest(t, metrics.String())
-	r.expectTry(0, r.takeAddress(), "shop restart-20261123-1120", "in 1h55m, none is known to be bad, and Bakewatch would have blamed 1", "begins only at 2026-11-23 10:0", "select.version", "bakewatch run", "shop: the plan doesn't tell versions apart")
+	r.expectTry(0, r.takeAddress(), "shop restart-20261123-1120", "in 1h55m, none is known to be bad, and Bakewatch would have flagged 1", "begins only at 2026-11-23 10:0", "select.version", "bakewatch run", "shop: the plan doesn't tell versions apart")
 	if page := r.readFile("bakewatch-report.html"); !strings.Contains(page, "perhaps wrongly") || !strings.Contains(page, `class="plot`) {
 		t.Error("the report lacks its overview or its plot")
 	}

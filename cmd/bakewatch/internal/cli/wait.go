@@ -34,14 +34,15 @@ func newWaitForWatchCommand(p *Program) *cobra.Command {
    0  the version passed, people passed it early, or its stage can be promoted (--stage)
    1  it was rolled back
    2  wrong command line, or no answer from the daemon
-   3  there was too little data, or --timeout is over
+   3  --timeout is over, or it is undecided. The output names the cause, such as too little data,
+      an approval request that reached nobody, or a problem that the previous version had too
    4  someone must answer whether to roll back (--until-asked, --timeout)
    5  the rollback failed
    6  it is unknown whether the rollback worked
    7  it stays live by vote
    8  it stays live although a rule was breached
    9  a newer version replaced it
-  10  the watch was cancelled, or the rollout failed and broke no rule
+  10  the watch was cancelled, or the rollout failed and breached no rule
   11  it isn't watched: it was already live, or has no plan`,
 		Example: `  id=$(bakewatch announce --service checkout --version 2.4.0)
   bakewatch wait "$id" --timeout 1h

@@ -49,7 +49,7 @@ func describeWatchProgress(view watcher.WatchView, now time.Time) string {
 	}
 	verdicts := make([]string, len(view.Evaluations))
 	for i, e := range view.Evaluations {
-		verdicts[i] = e.RuleName + " " + e.Verdict.String()
+		verdicts[i] = phrase.Rule(view.Plan, e.RuleName) + " " + e.Verdict.String()
 		if figure := phrase.Figure(e); figure != "" {
 			verdicts[i] += " (" + figure + ")"
 		}

@@ -30,11 +30,12 @@ your vote to keep would end it.`,
 
 func newReportFalseAlarmCommand(p *Program) *cobra.Command {
 	cmd := p.setUpWatchActionCommand(&cobra.Command{
-		Use:   "wrong ID --reason WHY",
-		Short: "Report a false alarm, so that the version can be deployed again",
+		Use:     "false-alarm ID --reason WHY",
+		Aliases: []string{"wrong"},
+		Short:   "Report a false alarm, so that the version can be deployed again",
 		Long: `Report that an ended watch was a false alarm. Its version is no longer quarantined, its metrics count
-as normal, and "bakewatch rules" counts it against the rule.`,
-		Example: `  bakewatch wrong 17 --reason "the load balancer was at fault"`,
+as normal, and "bakewatch rules" counts it against the rule. Its former name, wrong, still works.`,
+		Example: `  bakewatch false-alarm 17 --reason "the load balancer was at fault"`,
 	}, watchAction{send: watcher.Desk.ReportFalseAlarm, then: func(w watcher.WatchView) {
 		p.newTerminalPrinter().printLine(noStyle, "After you have deployed it again: %s", announceAgainCommandLine(w))
 	}})

@@ -109,7 +109,7 @@ func (s watchSummarizer) summarizeBake() watchSummary {
 	case !isBreached && s.DisarmedReason != "":
 		summary.details = append(summary.details, formatRollbacksDisarmed(s.DisarmedReason))
 	case !isBreached && s.MayRollBackMajorOutage():
-		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To go back to " + s.RollbackTarget, s.formatCommandForWatch("rollback", "--reason …")})
+		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To roll back to " + s.RollbackTarget, s.formatCommandForWatch("rollback", "--reason …")})
 	}
 	if s.DisarmedReason != "" {
 		summary.details = append(summary.details, disarm.HowToArm)
@@ -171,7 +171,7 @@ func (s watchSummarizer) summarizeRollback() watchSummary {
 	}
 	if s.AwaitsMerge() {
 		summary.headline = s.formatWatchSubject() + " stays live until a pull request is merged."
-		summary.suggestedCommands = []suggestedCommand{{"To roll back, merge", s.AwaitedPullRequest}, {"If it is a false alarm", fmt.Sprintf("bakewatch wrong %d --reason …", s.WatchSeq)}}
+		summary.suggestedCommands = []suggestedCommand{{"To roll back, merge", s.AwaitedPullRequest}, {"If it is a false alarm", fmt.Sprintf("bakewatch false-alarm %d --reason …", s.WatchSeq)}}
 		return summary
 	}
 	next := "Next, Bakewatch checks that the service recovers."
@@ -195,7 +195,7 @@ func (s watchSummarizer) summarizeOutcome() watchSummary {
 			summary.details = []string{s.VerificationText, s.Reason}
 		}
 		if whole := s.RulingOrEmpty().Release; !s.IsFalseAlarm && (whole == nil || !whole.IsHealthy) {
-			summary.suggestedCommands = []suggestedCommand{{"If it was a false alarm", fmt.Sprintf("bakewatch wrong %d --reason …", s.WatchSeq)}}
+			summary.suggestedCommands = []suggestedCommand{{"If it was a false alarm", fmt.Sprintf("bakewatch false-alarm %d --reason …", s.WatchSeq)}}
 		}
 	case watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown:
 		summary.suggestedCommands = manualRollbackCommands(s.configuredExecutors, s.RollbackSpec(), s.WatchView)

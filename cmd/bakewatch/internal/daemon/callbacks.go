@@ -84,9 +84,9 @@ func (v voteRecorder) RecordVote(ctx context.Context, watch string, vote authori
 	}
 	isOfJoinedWatch := fmt.Sprint(view.WatchSeq) != watch // the question itself was closed
 	if q := view.Question; q != nil && (q.QuestionSeq == vote.QuestionSeq || isOfJoinedWatch) {
-		return text + fmt.Sprintf("The question is still open. Votes so far: %d.", len(q.Votes)), nil
+		return text + fmt.Sprintf("The approval request is still open. Votes so far: %d.", len(q.Votes)), nil
 	}
-	return text + "The question is closed.", nil
+	return text + "The approval request is closed.", nil
 }
 
 // listenForPagerDutyAcknowledgements accepts PagerDuty's webhooks until ctx ends, with the secrets of the
@@ -126,7 +126,7 @@ func (v voteRecorder) OnIncidentAcknowledged(ctx context.Context, ack pagerduty.
 	looking := authority.Vote{Choice: authority.ChoiceMoreVotingTime, Reason: "acknowledged in PagerDuty", Proof: ack.AcknowledgedBy}
 	if q := view.Question; q != nil {
 		if ack.AcknowledgedAt.Before(q.AskedAt) {
-			return fmt.Errorf("%w: acknowledged at %s, before the question was asked", watcher.ErrRefused, ack.AcknowledgedAt.UTC().Format(time.RFC3339))
+			return fmt.Errorf("%w: acknowledged at %s, before approval was requested", watcher.ErrRefused, ack.AcknowledgedAt.UTC().Format(time.RFC3339))
 		}
 		looking.QuestionSeq = q.QuestionSeq
 	}

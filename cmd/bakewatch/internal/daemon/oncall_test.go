@@ -244,7 +244,7 @@ func TestPersonOnCallIsAskedAndAcknowledgementExtendsDeadline(t *testing.T) {
 		t.Errorf("acknowledgement without a [person.NAME]: %d", code)
 	}
 	// PagerDuty may deliver an acknowledgement from before the question late.
-	if code := postTestAcknowledgementWebhookAt(t, d, pagerdutytest.WebhookSecret, key, "PZOE123", view.Question.AskedAt.Add(-time.Second)); code != http.StatusAccepted || !strings.Contains(said.String(), "before the question was asked") {
+	if code := postTestAcknowledgementWebhookAt(t, d, pagerdutytest.WebhookSecret, key, "PZOE123", view.Question.AskedAt.Add(-time.Second)); code != http.StatusAccepted || !strings.Contains(said.String(), "before approval was requested") {
 		t.Errorf("acknowledgement from before the question: %d", code)
 	}
 	before := view.Question.CurrentLevelDeadline

@@ -78,7 +78,7 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 			s.printLine("No event announces it. Bakewatch discovers %s in Prometheus.", e.DiscoveredVersion)
 		}
 		if e.Deployment.Step == rules.DeploymentStarted {
-			s.printLine("Bakewatch watches %s during its rollout, and for %s after it. Trouble that begins late may be an outage, so it gets %s to end.", version, e.Plan.BakeDuration, e.Plan.WaitIfUnsure)
+			s.printLine("Bakewatch watches %s during its rollout, and for %s after it. A regression that begins late may be an outage, so it gets %s to end.", version, e.Plan.BakeDuration, e.Plan.WaitIfUnsure)
 			return
 		}
 		s.printLine("Bakewatch watches %s for %s and compares it with %s.", version, e.Plan.BakeDuration, e.Deployment.PreviousVersion)
@@ -123,7 +123,7 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 	case watcher.EntryNotificationDeliveryEnded:
 		// A reminder doesn't count.
 		if s.hasVoter && e.NotificationDelivery.Receipt != "" && e.NotificationDelivery.NotifiedEntrySeq == s.lastRulingSeq {
-			s.printLine("The question was delivered. The time to answer starts now.")
+			s.printLine("The approval request was delivered. The time to answer starts now.")
 		}
 	case watcher.EntryVerdicts, watcher.EntryStepReported, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared:
 	}

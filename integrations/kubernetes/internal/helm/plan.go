@@ -13,7 +13,7 @@ import (
 var ErrNotReleased = errors.New("its newest revision doesn't have the bad version")
 
 // ErrNoTarget means that only an upgrade leads back.
-var ErrNoTarget = errors.New("no revision to go back to")
+var ErrNoTarget = errors.New("no revision to roll back to")
 
 // Plan is a rollback as Helm's records show it.
 type Plan struct {

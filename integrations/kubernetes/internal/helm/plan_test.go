@@ -73,8 +73,8 @@ func TestThePlanGoesToTheRevisionThatDeployedTheTarget(t *testing.T) {
 		"3:bad:deployed 2:bad:superseded 1:good:superseded":   "1 [] <nil>",
 		"3:bad:deployed 2:other:superseded 1:good:superseded": "1 [Helm would undo several upgrades",
 		"2:bad:pending-upgrade 1:good:deployed":               "1 [] revision 2 is pending-upgrade",
-		"9:bad:deployed 8:bad:superseded":                     "0 [] it has no revision to go back to: none from 8 on",
-		"1:bad:deployed":                                      "0 [] it has no revision to go back to, because this is its first",
+		"9:bad:deployed 8:bad:superseded":                     "0 [] it has no revision to roll back to: none from 8 on",
+		"1:bad:deployed":                                      "0 [] it has no revision to roll back to, because this is its first",
 		"2:good:deployed 1:good:superseded":                   "0 [] " + ErrNotReleased.Error(),
 	} {
 		var records []Record

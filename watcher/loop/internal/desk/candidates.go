@@ -137,7 +137,7 @@ func (d *Desk) recordCandidateVote(ctx context.Context, c watcher.Candidate, vot
 		}
 		after, _ := h.FindCandidate(in.Version)
 		if last := after.LastVote; in.KnownVoteRefusal != nil || last == nil || last.Person != vote.Person || !last.At.Equal(vote.At) {
-			return fmt.Errorf("%w: %w", watcher.ErrRefused, cmp.Or(in.KnownVoteRefusal, errors.New("the question has just changed")))
+			return fmt.Errorf("%w: %w", watcher.ErrRefused, cmp.Or(in.KnownVoteRefusal, errors.New("the approval request has just changed")))
 		}
 		view = after.ToView(h.ID)
 		return nil

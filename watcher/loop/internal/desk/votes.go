@@ -83,7 +83,7 @@ func (d *Desk) recordAndForwardVote(ctx context.Context, h *lanes.State, vote au
 		return fmt.Errorf("%w: %w", watcher.ErrRefused, refused)
 	}
 	if w := h.OpenWatch; w == nil || !w.IsLastRecordedVote(vote) { // another replica was faster
-		return fmt.Errorf("%w: the question has just been closed", watcher.ErrRefused)
+		return fmt.Errorf("%w: the approval request has just been closed", watcher.ErrRefused)
 	}
 	return d.forwardVoteToJoinedQuestions(ctx, votedOn, vote)
 }

@@ -115,7 +115,7 @@ func (c *Coordinator) BarAddedPart(_ context.Context, r rounds.Round) []rounds.W
 		case !f.isDecided:
 			r.IsReleaseInQuestion = true
 		case r.WhyNoPass == "":
-			r.WhyNoPass = fmt.Sprintf("It can't pass, because %s added it together with %s %s, which had to go back (watch %d).",
+			r.WhyNoPass = fmt.Sprintf("It can't pass, because %s added it together with %s %s, which had to be rolled back (watch %d).",
 				cmp.Or(f.name, "a release"), f.deployment.Service, f.deployment.Version, f.watchSeq)
 		}
 	}

@@ -67,7 +67,7 @@ func (c *Coordinator) AwaitStep(w *watcher.Watch) (waits bool, result *actions.R
 		return false, nil
 	}
 	failed := actions.RollbackResult{IdempotencyKey: w.RollbackIntent.IdempotencyKey, Status: actions.ResultFailed}
-	text := fmt.Sprintf("It was to go back in one step with %s (watch %d), which", ref.Lane.Service, ref.WatchSeq)
+	text := fmt.Sprintf("It was to be rolled back in one step with %s (watch %d), which", ref.Lane.Service, ref.WatchSeq)
 	switch past := lead.Ledger.PastWatches[i]; past.Outcome {
 	case watcher.OutcomeRollbackFailed:
 		failed.FailureOrDoubtReason = text + " failed."

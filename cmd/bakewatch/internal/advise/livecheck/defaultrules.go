@@ -5,7 +5,7 @@ import "github.com/bakewatch/bakewatch/rules"
 // checkAddedErrorRule finds no mistakes, because the plan never asked for this rule.
 func (c *ruleCheck) checkAddedErrorRule() {
 	if c.hadSeries(c.selectorOf("requests")) {
-		c.report(newFinding(LevelNote, "sensitivity", "kind", "the plan's rules replace the preset's, so failing requests lead to a question at most").
+		c.report(newFinding(LevelNote, "sensitivity", "kind", "the plan's rules replace the preset's, so a rollback for failing requests needs approval").
 			withHint("to keep the preset's rules, set merge_rules = true at the top of the plan"))
 	}
 }

@@ -115,7 +115,7 @@ func (c *ruleCheck) reportCurrentValue(key string, results []rules.QueryResult) 
 	case e.Verdict == rules.VerdictBlind:
 		c.report(newFinding(LevelError, "query", key, "%s", phrase.FindQueryProblem(reason)).withHint("make it one number, such as with max() or sum()"))
 	case e.Verdict == rules.VerdictBreached && slices.Contains(expressionKeys, key):
-		c.report(newFinding(LevelWarning, "limit-broken", key, "the limit is broken without a deployment. %s", reason).withHint("check the limit and its unit"))
+		c.report(newFinding(LevelWarning, "limit-broken", key, "the limit is exceeded without a deployment. %s", reason).withHint("check the limit and its unit"))
 	case c.option("worse") != "":
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "the rule compares this value after a deployment. %s", reason))
 	default:

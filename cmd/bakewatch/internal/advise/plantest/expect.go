@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -77,6 +78,8 @@ func (r *testRun) checkVerdict(rule, want string) error {
 	for _, spec := range r.currentWatch().plan.Rules {
 		names = append(names, spec.Name)
 	}
+	plan := r.currentWatch().plan
+	rule = phrase.ResolveRule(&plan, rule)
 	if err := checkWordIsOneOf(rule, names); err != nil {
 		return fmt.Errorf("rule %w", err)
 	}

@@ -37,15 +37,64 @@ var formerWords = strings.NewReplacer(
 	"Raise settle in the config file", "Raise settle in the daemon's file",
 	"To roll one back", "To take one back",
 	"Bakewatch changes nothing more, and tells", "Bakewatch does nothing more. It tells",
+	"bakewatch false-alarm", "bakewatch wrong",
+	`is "throughput"`, `is "work"`,
+	`rule "throughput"`, `rule "work"`,
+	"This rollback needs approval even if the budget resets.", "That was so when people were asked. They decide even if it has room again.",
+	"Rolling back the rest of the release needs approval.", "The rest of the release only goes back if people agree.",
+	"The approval request for ", "The question about ",
+	" would be rolled back too. ", " would go back too. ",
+	" are rolled back too. If more has changed", " go back too. If more has changed",
+	"has the regression too", "has the trouble too",
+	"The regression is limited to some values of", "The trouble is limited to some values of",
+	"The release before it had this regression too.", "The release before it had this trouble too.",
+	"The previous version had a part of this regression, and the rest may be a cold start.", "The version before had a part of this trouble, and the rest may be a start.",
+	"The service was degraded before the deployment too, but that cause seems to be over.", "There was trouble before the deployment too, but its cause seems to be over.",
+	"The previous version had this regression, and", "The version before had this trouble, and",
+	"hasn't replaced are still degraded.", "hasn't replaced have the trouble.",
+	"That part doesn't count against this version.", "This version is not blamed for that part.",
+	", so a rollback needs approval", ", so it can only lead to a question",
+	"A caller's regression alone rolls nothing back.", "A caller's trouble alone rolls nothing back.",
+	"other services may have the same regression.", "other services may have the same trouble.",
+	"It was already exceeded before the deployment: ", "It was already broken before the deployment: ",
+	"Its regression has ended, but kept coming back or spared the old version: ", "Its trouble has ended, but kept coming back or spared the old version: ",
+	"It still has the regression of ", "It still has the trouble of ",
+	"The approval request for a breach got no answer,", "The question about a breach got no answer,",
+	"but the approval request for an earlier breach got no answer.", "but the question about an earlier breach got no answer.",
+	"Its regression may come back: ", "Its trouble may come back: ",
+	"The regression has ended. ", "The trouble has ended. ",
+	"as announced, and the regression continues.", "as announced, and the trouble goes on.",
+	" The regression continues: ", " The trouble goes on: ",
+	"It shows whether the release causes the regression,", "It shows whether the trouble comes from the release,",
+	"The regression has ended.", "The trouble is no longer seen.",
+	"which had to be rolled back (watch", "which had to go back (watch",
+	"It was to be rolled back in one step with", "It was to go back in one step with",
+	"To roll back to ", "To go back to ",
+	"To have a version to roll back to next time", "To have a version to go back to next time",
+	"The approval request is open.", "The question whether to roll back is open.",
+	"The approval request is closed.", "The question whether to roll back is closed.",
+	"The approval request ended without enough votes.", "The question whether to roll back ended without enough votes.",
+	"A vote on approval request ", "A vote on question ",
+	"that this outage affects.", "that this outage puts in question.",
+	"it can be rolled back once more.", "it can go back once more.",
+	"The approval request stays open, as the plan says.", "The question stays open, as the plan says.",
+	"The approval request is closed, because the release has changed.", "The question is closed, because the release has changed.",
+	"To roll back sooner, stop the hook.", "To go back sooner, stop the hook.",
+	"sees a regression.", "sees trouble.",
+	"The service has recovered. The regression of ", "The service has recovered. The trouble of ",
 )
 
 var (
 	percentileLimit = regexp.MustCompile(`Your p[\d.]+ limit allows`)
 	staysLive       = regexp.MustCompile(`, \S+ stays live unless more goes wrong`)
+	lateOnset       = regexp.MustCompile(`It began (\S+) after the deployment, so an unrelated outage may be the cause`)
+	wentBack        = regexp.MustCompile(`People rolled (\S+) back to an older`)
 )
 
 func inFormerWords(text string) string {
 	text = staysLive.ReplaceAllString(text, ", Bakewatch rolls back only if it finds clearer evidence")
+	text = lateOnset.ReplaceAllString(text, "It began after $1 without trouble, as an outage elsewhere would")
+	text = wentBack.ReplaceAllString(text, "People went back from $1 to an older")
 	return percentileLimit.ReplaceAllString(formerWords.Replace(text), "Limit:")
 }
 

@@ -33,7 +33,7 @@ func TestRollbackIsAnExperiment(t *testing.T) {
 		"it doesn't help": {
 			processes: rollsBackTo(runs("1.0", 6, never, failingBy(0.2).during(0, 14))),
 			script: isBackAtSeven + "advance 3m30s\nexpect message \"1.1 may not be the cause\" to=pager" + hasNotRecovered +
-				"advance 3m\nexpect no message topic=trouble-over\nadvance 8m\nexpect message \"bakewatch wrong\" topic=trouble-over to=chat",
+				"advance 3m\nexpect no message topic=trouble-over\nadvance 8m\nexpect message \"bakewatch false-alarm\" topic=trouble-over to=chat",
 		},
 		"the target refuses its users": {
 			processes: rollsBackTo(runs("1.0", 6, never, refusingBy(0.5))),

@@ -66,7 +66,7 @@ func (f facts) listRuleConditions(r authority.Ruling) (conditions []string) {
 		return mayCountErrors(spec) && f.decide(spec).Power > f.decide(deciding).Power
 	})
 	if len(stronger) > 0 {
-		conditions = append(conditions, "whether it breaches rule "+rules.JoinOr(listNames(stronger)))
+		conditions = append(conditions, "whether it breaches rule "+rules.JoinOr(f.listNames(stronger)))
 	}
 	return conditions
 }

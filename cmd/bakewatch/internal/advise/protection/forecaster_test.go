@@ -32,7 +32,7 @@ func TestOfflineForecastSaysWhatItDependsOn(t *testing.T) {
 		change func(*world)
 		want   string // outcome|reason|conditions|next step|line
 	}{
-		"all is set": {func(*world) {}, `^would be rolled back\|\|the series of rule error-rate, a healthy version to go back to and the daemon's state.*\|\|$`},
+		"all is set": {func(*world) {}, `^would be rolled back\|\|the series of rule error-rate, a healthy version to roll back to and the daemon's state.*\|\|$`},
 		"the script is missing": {
 			func(w *world) { w.daemon.set(executorLine) }, `^would stay live, because its rollback would fail\|Executor deployer .*rollback.sh.*\|.*the machine`,
 		},

@@ -43,7 +43,7 @@ func (f facts) describe() watcher.Protection {
 	}
 	if witnesses, isSure := f.listWitnesses(); !isSure && len(witnesses) > 0 {
 		strongest := slices.DeleteFunc(slices.Clone(witnesses), func(spec rules.RuleSpec) bool { return f.decide(spec).Power < ruling.Power })
-		p.Outcome += " (noticed only if it breaches rule " + rules.JoinOr(listNames(strongest)) + ")"
+		p.Outcome += " (noticed only if it breaches rule " + rules.JoinOr(f.listNames(strongest)) + ")"
 	}
 	if p.Power >= rules.PowerAsk && ruling.FallbackExecutorName == "" && f.RollbackTarget.Version != assumedVersion {
 		p.Target = f.RollbackTarget.Version
@@ -148,15 +148,15 @@ func (f facts) describeOtherRules(r authority.Ruling) (sentences []string) {
 			return powers[spec.Name] == power && rank(spec) == rules.PowerAuto && f.errorRules[spec.Name].obstacle == ""
 		})
 		if len(others) > 0 && power != powers[r.DecidingRuleName] && f.executor.obstacle == "" {
-			sentences = append(sentences, fmt.Sprintf("A breach of %s alone %s.", rules.JoinOr(listNames(others)), effects[power]))
+			sentences = append(sentences, fmt.Sprintf("For %s, %s.", rules.JoinOr(listFindings(others)), effects[power]))
 		}
 	}
 	return sentences
 }
 
 var effects = map[rules.Power]string{
-	rules.PowerNone: "is only recorded", rules.PowerNotify: "is only reported", rules.PowerAsk: "leads to a question",
-	rules.PowerVeto: "may start a countdown", rules.PowerAuto: "may roll back",
+	rules.PowerNone: "Bakewatch only keeps a record", rules.PowerNotify: "Bakewatch only notifies you", rules.PowerAsk: "a rollback needs approval",
+	rules.PowerVeto: "a countdown to a rollback may start", rules.PowerAuto: "Bakewatch may roll back by itself",
 }
 
 // rank returns the most that a rule may do in any mode.

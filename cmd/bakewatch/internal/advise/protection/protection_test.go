@@ -174,9 +174,9 @@ func TestWhatHoldsARollbackBackIsNamed(t *testing.T) {
 		`^would stay live, and drain would run.*\|\|$`: func(f *facts) {
 			f.Plan.Rollbacks[0].IsDeploymentReversible, f.Plan.Rollbacks[0].ExecutorNameIfRollbackImpossible = new(false), "drain"
 		},
-		`if people agree\|Spent.\|\|$`:                                 func(f *facts) { f.BudgetSpentReason = "Spent." },
-		`^would only be recorded\|A breach of latency.* may roll back`: func(f *facts) { f.Plan.Rules[0].EnforcementMode = rules.ModeShadow },
-		`if people agree\|No channel confirms`:                         func(f *facts) { f.Plan.Authorities[0].Power, f.Switches.LacksConfirmingChannel = rules.PowerVeto, true },
+		`if people agree\|Spent.\|\|$`:                               func(f *facts) { f.BudgetSpentReason = "Spent." },
+		`^would only be recorded\|For slow requests.* may roll back`: func(f *facts) { f.Plan.Rules[0].EnforcementMode = rules.ModeShadow },
+		`if people agree\|No channel confirms`:                       func(f *facts) { f.Plan.Authorities[0].Power, f.Switches.LacksConfirmingChannel = rules.PowerVeto, true },
 		`once you merge.*write = "merge"$`: func(f *facts) {
 			tool := f.Daemon.Executors["deployer"]
 			tool.Kind.Name = "git"

@@ -86,9 +86,9 @@ func (f facts) listPlanSteps(spec rules.RuleSpec, ceiling rules.Power) (steps []
 		steps = f.listRollbackSteps()
 	}
 	if rollback.IsDeploymentReversible == nil && goal == rules.PowerAuto {
-		s := step{"reversible", "If going back is safe for your data, add to " + f.placeTable("rollback"), "reversible = true"}
+		s := step{"reversible", "If a rollback is safe for your data, add to " + f.placeTable("rollback"), "reversible = true"}
 		if f.isDerived() && f.Switches.IsTemplateReversible { // which isn't enough for a StatefulSet
-			s.text, s.line = "If going back is safe for your data, annotate the workload", `bakewatch.dev/reversible: "true"`
+			s.text, s.line = "If a rollback is safe for your data, annotate the workload", `bakewatch.dev/reversible: "true"`
 		}
 		steps = append(steps, s)
 	}

@@ -25,7 +25,7 @@ func (fc *Forecaster) findTarget(ctx context.Context, f facts, s Subject, previe
 		return fc.lanes().PreviewTargetSearch(ctx, preview)
 	})
 	if err != nil && f.lacksSureTarget() && !f.lacksVersionNames() {
-		condition = "a healthy version to go back to"
+		condition = "a healthy version to roll back to"
 		if f.RollbackTarget.Version == "" && len(served) == 0 {
 			served = []watcher.ServedVersion{{Name: assumedVersion, IsNamedByExecutor: true}}
 		}

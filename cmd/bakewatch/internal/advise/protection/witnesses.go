@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 )
@@ -47,9 +48,26 @@ func needsControl(spec rules.RuleSpec) bool {
 	return countsErrors(spec) && !hasLimit && spec.ControlGroups != nil && !slices.Contains(spec.ControlGroups, rules.ControlBeforeDeployment)
 }
 
-func listNames(specs []rules.RuleSpec) (names []string) {
+func (f facts) listNames(specs []rules.RuleSpec) (names []string) {
 	for _, spec := range specs {
-		names = append(names, spec.Name)
+		names = append(names, phrase.Rule(&f.Plan, spec.Name))
 	}
 	return names
+}
+
+// findingsByKind are what a rule finds that has its kind's name.
+var findingsByKind = map[string]string{
+	"error-rate": "errors", "latency": "slow requests", "security-scan": "vulnerabilities", rules.KindInstances: "crashes", rules.KindPods: "failing pods",
+	rules.KindWork: "lost throughput", rules.KindResources: "leaks",
+}
+
+func listFindings(specs []rules.RuleSpec) (findings []string) {
+	for _, spec := range specs {
+		finding := findingsByKind[spec.Kind]
+		if finding == "" || spec.Name != spec.Kind {
+			finding = "a breach of rule " + spec.Name
+		}
+		findings = append(findings, finding)
+	}
+	return findings
 }

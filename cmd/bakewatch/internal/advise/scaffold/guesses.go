@@ -66,7 +66,7 @@ func remarkOnGuess(c *survey.Candidate) (text string) {
 		text = "# It has no metrics of its own, so a version passes if its probes succeed.\n"
 	case c.SeesOnlyConnections():
 		text = "# It sees only TCP connections, so a version that fails every request passes. Where messages say requests, read connections.\n" +
-			"# Pods that stop can break connections too, so failed ones never roll it back without a question.\n" +
+			"# Pods that stop can break connections too, so failed ones never roll it back without approval.\n" +
 			"# To judge requests, " + connectionsAdvice + ".\n"
 	case c.Preset.ExceptionsPreset != "":
 		text = fmt.Sprintf("# An unhandled exception may count as a success, until the service also has the metrics of preset %q.\n", c.Preset.ExceptionsPreset)

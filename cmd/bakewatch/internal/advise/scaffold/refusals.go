@@ -13,7 +13,7 @@ func offerRefusals(c *survey.Candidate) string {
 		return ""
 	}
 	settings := []setting{{key: "severity", value: quoteTOML(rules.SeverityCritical.String())}}
-	const offer = "# If refusals such as 401, 429 or a class such as 4xx replace successes, you are only asked. To roll back without a question, uncomment:\n"
+	const offer = "# If refusals such as 401, 429 or a class such as 4xx replace successes, you are only asked. To roll back without approval, uncomment:\n"
 	if c.Proxy != "" { // its plan ends in that rule
 		return offer + commentOut(formatSettings(settings))
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-const refusalsOffer = "To roll back without a question"
+const refusalsOffer = "To roll back without approval"
 
 func TestUncommentedLinesMakeRefusalsCritical(t *testing.T) {
 	t.Parallel()

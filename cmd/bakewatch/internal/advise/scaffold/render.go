@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -83,7 +84,7 @@ func (f Folder) renderRollback(c *survey.Candidate) string {
 	return `
 # To roll back, uncomment these lines, and [executor.deployer] in the config file.
 # mode      = "enforce"
-# rollback  = [{ use = "deployer", reversible = true }]  # only if going back is always safe
+# rollback  = [{ use = "deployer", reversible = true }]  # only if a rollback is always safe
 # authority = ` + authority + "\n"
 }
 
@@ -197,7 +198,7 @@ func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
 // wayBackAdvice is for a service whose metrics don't say which version ran before.
 const wayBackAdvice = `give the executor live = ["./live.sh"], which prints the running version, or announce with --previous VERSION`
 
-// adviseWayBack returns "" if the metrics show a healthy version to go back to. A proxy's errors have no version.
+// adviseWayBack returns "" if the metrics show a healthy version to roll back to. A proxy's errors have no version.
 func adviseWayBack(c *survey.Candidate) string {
 	hasOnlyErrorsAtProxy := c.Front != nil && c.ErrorsSelector == ""
 	if hasOnlyErrorsAtProxy || len(c.VersionSources) == 0 {
@@ -218,7 +219,7 @@ func renderRules(c *survey.Candidate) (text string) {
 }
 
 func renderRule(kind string, settings ...setting) string {
-	return "\n[[rule]]\n" + formatSettings(append([]setting{{key: "kind", value: quoteTOML(kind)}}, settings...))
+	return "\n[[rule]]\n" + formatSettings(append([]setting{{key: "kind", value: quoteTOML(phrase.Kind(kind))}}, settings...))
 }
 
 func newErrorRateSettings(c *survey.Candidate) []setting {

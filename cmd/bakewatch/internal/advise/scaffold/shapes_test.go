@@ -35,7 +35,7 @@ func TestRealProgramsWithoutAPresetGetPlansThatPassAStrictCheck(t *testing.T) {
 	wanted := map[string][]string{
 		"registry":    {`errors = 'registry_http_requests_total{code=~"5.."}'`, `histogram = "registry_http_request_duration_seconds"`, "!had to choose"},
 		"seaweedfs":   {"chose SeaweedFS_filer_request_total over SeaweedFS_volumeServer_request_total.", `histogram = "SeaweedFS_filer_request_seconds"`, "SeaweedFS_build_info"},
-		"meilisearch": {`kind = "work" requests = "meilisearch_http_requests_total"`, `histogram = "meilisearch_http_response_time_seconds"`, "Errors aren't judged"},
+		"meilisearch": {`kind = "throughput" requests = "meilisearch_http_requests_total"`, `histogram = "meilisearch_http_response_time_seconds"`, "Errors aren't judged"},
 		"nginx":       {`requests = "nginx_http_requests_total"`, `targets = "nginx_up"`, "!select.join"},
 		"gitea":       {`targets = "up"`, "gitea_build_info"},
 		"influxdb":    {`targets = "up"`, "!promhttp", "!go_info"},

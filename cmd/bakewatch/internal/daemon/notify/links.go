@@ -45,7 +45,7 @@ func (s *Sender) votePageURLForChannel(ctx context.Context, channel configs.Chan
 		if err == nil {
 			return address
 		}
-		s.Log.Error("sending a question without its personal link", "watch", asked.WatchID, "err", err)
+		s.Log.Error("sending an approval request without its personal link", "watch", asked.WatchID, "err", err)
 	}
 	return s.Settings.ExternalURL(dashboard.WatchPathPrefix + asked.WatchID)
 }

@@ -168,7 +168,7 @@ func TestYearHasEveryKindOfRelease(t *testing.T) {
 	s.appendUpTo(len(s.year))
 	var text string
 	s.start().History.Edit(func(releases *report.History, records *record.RuleRecordBuilder) { text = describe(releases, records) })
-	for _, want := range []string{"passed", "was rolled back", "was blamed by mistake", "breaches a rule", "is being watched", "Failed requests"} {
+	for _, want := range []string{"passed", "was rolled back", "was flagged by mistake", "breaches a rule", "is being watched", "Failed requests"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no report says %q", want)
 		}

@@ -20,7 +20,7 @@ func (d *Deriver) addFloatingImages(result *Result) {
 	result.Obstacles = map[rules.LaneID]string{}
 	add := func(e *entry, lane rules.LaneID, plan rules.Plan) {
 		if e.FloatingImage != "" && NeedsPinnedImage(d.files.DaemonConfig, plan) {
-			reason := fmt.Sprintf("it can't go back to an earlier %s, so give the image a tag other than latest, or a digest", e.FloatingImage)
+			reason := fmt.Sprintf("it can't be rolled back to an earlier %s, so give the image a tag other than latest, or a digest", e.FloatingImage)
 			result.Obstacles[lane] = reason
 			result.Unprotected = append(result.Unprotected, e.toUnprotected(reason))
 		}
