@@ -15,14 +15,14 @@ func TestPageShowsThePublishedPetShopResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../../docs/reference/benchmarks.md")
+	page, err := os.ReadFile("../../docs/reference/measurements.md")
 	table := regexp.MustCompile(regexp.QuoteMeta(incidentsTableHead) + `(\|.*\n)+`).Find(page)
 	if err != nil || table == nil {
 		t.Fatalf("the page has no table: %v", err)
 	}
 	for _, shown := range extractFigures("petshop", "# Tools\n\n"+string(table)) {
 		if !slices.ContainsFunc(published, func(f []string) bool { return slices.Equal(f, shown) }) {
-			t.Errorf("docs/reference/benchmarks.md shows %q, which isn't in %s", shown, figuresPath)
+			t.Errorf("docs/reference/measurements.md shows %q, which isn't in %s", shown, figuresPath)
 		}
 	}
 }

@@ -41,7 +41,7 @@ var (
 	isDayOnCall     = flag.Bool("oncall", false, "measure only what a drawn day of four teams does in their pagers and chats; it needs Alertmanager on PATH, and takes -seed, -runs and -explain")
 	hasEdition      = flag.Bool("edition", false, "with -scorecard, take the one whose plans have edition = \"2027\"")
 	areWorkers      = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
-	areControls     = flag.Bool("controls", false, "compare only the defaults, the quick pace, control = true, other tools and an oracle on the same releases; -cells chooses by the names of the rows")
+	areControls     = flag.Bool("controls", false, "compare only the edition, the same with control = true, other tools and an oracle on the same releases; -cells chooses by the names of the rows")
 	firstSeed       = newSeedFlag("seed", "the `number` of the first seed, instead of that of the published figures; tune only on those below 1000000")
 	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 

@@ -13,13 +13,10 @@ import (
 // Setting is some lines of a plan.
 type Setting struct{ Name, Lines string }
 
-const (
-	quickLine   = "pace = 'quick'\n"
-	controlLine = "rollback = [{ use = 'deployer', reversible = true, control = true }]\n"
-)
+const controlLine = "rollback = [{ use = 'deployer', reversible = true, control = true }]\n"
 
 // Settings are compared on the same releases.
-var Settings = []Setting{{"defaults", ""}, {"quick pace", quickLine}, {"quick pace and control", quickLine + controlLine}}
+var Settings = []Setting{{"edition", WithEdition.PlanLines}, {"edition and control", WithEdition.PlanLines + controlLine}}
 
 // These begin the tables of FormatStory and FormatPeer.
 const (
