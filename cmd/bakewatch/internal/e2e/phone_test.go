@@ -37,10 +37,11 @@ func TestQuestionIsAnsweredFromAPhone(t *testing.T) {
 	prometheus := startTestPrometheusWithTarget(t)
 	readme, err := os.ReadFile(repositoryRoot + "/README.md")
 	testkit.StopOn(t, err)
+	fromReadme := findGroup(t, "(?s)```toml daemon\n(.*?)```", string(readme)) + findGroup(t, "(?s)```toml daemon add\n(\\[http\\].*?)```", string(readme))
 	fromInit := scaffold.RenderDaemonFile(scaffold.PrometheusAddress{URL: examplePrometheusURL})
 	commentedSetting := regexp.MustCompile(`(?m)^# (\[|[\w.]+ += )`)
 	for service, source := range map[string]struct{ config, instructions string }{
-		"readme": {findGroup(t, "(?s)```toml daemon\n(.*?)```", string(readme)), string(readme)},
+		"readme": {fromReadme, string(readme)},
 		"init":   {commentedSetting.ReplaceAllString(fromInit, "$1"), fromInit},
 	} {
 		t.Run(service, func(t *testing.T) {

@@ -51,7 +51,7 @@ var readmeReleases = []struct {
 	{"errors", shopVersion{failed: 1}, shopVersion{failed: 200}, "expect rollback 1.0.0\nexpect message \"20% of requests fail\" to=pager"},
 	{"slow", shopVersion{slow: 1}, shopVersion{slow: 50}, "expect rollback 1.0.0"},
 	{"a fix halves the errors", shopVersion{failed: 80}, shopVersion{failed: 40}, "expect no rollback\nexpect no message \"passed\"\nexpect pages 1"},
-	{"a new finding", shopVersion{findings: 3}, shopVersion{findings: 4}, "expect no rollback\nexpect message \"Roll back to 1.0.0\" to=pager"},
+	{"a new finding", shopVersion{findings: 3}, shopVersion{findings: 4}, "expect no rollback\nexpect message \"Roll back to 1.0.0\" to=pager\nexpect message \"1.1.0 stays live\" to=pager"},
 	{"unscanned", shopVersion{}, shopVersion{isUnscanned: true}, "expect no rollback\nexpect no message \"passed\""},
 	{"clean, after an unscanned one", shopVersion{isUnscanned: true}, shopVersion{}, "expect outcome passed\nexpect pages 0"},
 }
