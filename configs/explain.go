@@ -182,7 +182,7 @@ func (e *planExplainer) explainPace(p rules.Plan) {
 		e.writeLine("    The warm-up stays as it is, because the plan sets it, or because it is short already.")
 	}
 	wait := rules.Duration(guard.WaitInMajorOutage(course.ReleaseOf(&p, rules.Deployment{})))
-	e.writeLine("    If a quarter of the requests begin to fail late, the rollback waits only %s. A longer outage can roll back a healthy version.", wait)
+	e.writeLine("    For a major outage that starts late, the rollback waits only %s. A longer outage can roll back a healthy version.", wait)
 }
 
 func (e *planExplainer) explainStages(p rules.Plan) {

@@ -60,7 +60,7 @@ func describeAuthorityConditions(a rules.AuthorityClause) string {
 func DescribeAuthorityAction(a rules.AuthorityClause) string {
 	switch a.Power {
 	case rules.PowerAuto:
-		return "Bakewatch rolls back at once."
+		return "Bakewatch rolls back without asking."
 	case rules.PowerVeto:
 		return fmt.Sprintf("Bakewatch rolls back after %s unless someone in %s objects.", a.VoteTimeout, rules.JoinOr(slices.Sorted(maps.Keys(a.RequiredVotesByGroup))))
 	case rules.PowerAsk:

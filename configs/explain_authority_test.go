@@ -33,7 +33,7 @@ func TestExplainAuthority(t *testing.T) {
 		want string
 	}{
 		"no authority": {newPlanWithAuthorities(unchanged), "If an enforced rule is breached, Bakewatch only notifies."},
-		"auto":         {newPlanWithAuthorities(unchanged, auto), "If an enforced rule is breached, Bakewatch rolls back at once." + weak},
+		"auto":         {newPlanWithAuthorities(unchanged, auto), "If an enforced rule is breached, Bakewatch rolls back without asking." + weak},
 		"ask":          {newPlanWithAuthorities(unchanged, ask), "If an enforced rule is breached, 1 of oncall must agree to a rollback. Without an answer within 10m, the new version stays live."},
 		"ask with rollback on silence": {
 			newPlanWithAuthorities(unchanged, rules.AuthorityClause{
@@ -57,7 +57,7 @@ func TestExplainAuthority(t *testing.T) {
 				p.Rules = append(p.Rules, rules.RuleSpec{Name: "slow", EnforcementMode: rules.ModeEnforce, Severity: rules.SeverityWarning}, rules.RuleSpec{Name: "new", EnforcementMode: rules.ModeShadow}, rules.RuleSpec{Name: "disk", EnforcementMode: rules.ModeEnforce, Severity: rules.SeverityInfo})
 			}, rules.AuthorityClause{Power: rules.PowerAuto, Environments: []string{"lab"}}, ask),
 			"If an enforced rule is breached, the first line that matches applies:\n" +
-				"1. In lab: Bakewatch rolls back at once.\n" +
+				"1. In lab: Bakewatch rolls back without asking.\n" +
 				"2. Otherwise: 1 of oncall must agree to a rollback. Without an answer within 10m, the new version stays live.\n" +
 				"Bakewatch only records breaches of \"new\" (mode shadow).\nBakewatch only notifies about \"disk\" (severity info).\nBakewatch asks first about \"slow\" (severity warning).\n" +
 				"People must agree while the evidence is weak.\n" +
@@ -78,7 +78,7 @@ func TestExplainAuthority(t *testing.T) {
 				no := false
 				p.Rollbacks = []rules.RollbackSpec{{ExecutorName: "x", IsDeploymentReversible: &no}, {ExecutorName: "y", IsDeploymentReversible: &no}}
 			}, auto, ask),
-			"If an enforced rule is breached, Bakewatch rolls back at once.\nBakewatch only notifies where [[rollback]] has reversible = false.\n" +
+			"If an enforced rule is breached, Bakewatch rolls back without asking.\nBakewatch only notifies where [[rollback]] has reversible = false.\n" +
 				"People must agree while the evidence is weak.\nInstead of rolling back at once, Bakewatch then asks oncall.",
 		},
 		"on-call schedule": {

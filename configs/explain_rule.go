@@ -128,7 +128,7 @@ func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
 	case s.Origin == rules.OriginAdded:
 		e.writeLine("    The plan doesn't list it, so its rollbacks need approval.")
 	case s.RefusalsRollBack && !s.IsRaised && s.DistributionMode == 0:
-		e.writeLine("    Refusals such as 403 or 404 roll back like errors if they replace most successes. All else needs a second signal, such as instances that are down.")
+		e.writeLine("    Refusals such as 403 or 404 count like errors if they replace most successes. All else needs a second signal, such as instances that are down.")
 	case s.Kind == rules.KindWork && !s.IsRaised && s.Origin != rules.OriginShape:
 		e.writeLine("    It rolls back by itself only if a second signal confirms it, such as instances that are down.")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -227,7 +228,7 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 			}
 		case rules.VerdictInconclusive, rules.VerdictLowTraffic, rules.VerdictNoData, rules.VerdictBlind:
 			if unjudged == "" {
-				unjudged = strings.TrimSpace(fmt.Sprintf("Rule %q has no verdict (%s). %s", e.RuleName, e.Verdict, e.Summarize()))
+				unjudged = strings.TrimSpace(fmt.Sprintf("Rule %q has no verdict (%s). %s", phrase.Rule(w.Plan, e.RuleName), e.Verdict, e.Summarize()))
 			}
 		}
 	}

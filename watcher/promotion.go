@@ -162,7 +162,7 @@ func (v WatchView) describeStatus() string {
 	}
 	for _, e := range v.Evaluations {
 		if e.Verdict != rules.VerdictHealthy && !isQuiet(v.Plan, e) && (e.Reason == "" || !phrase.Quotes(v.Reason, e.Summarize())) {
-			sentences = append(sentences, strings.TrimSpace(fmt.Sprintf("Rule %q is %s. %s", e.RuleName, e.Verdict, e.Summarize())))
+			sentences = append(sentences, strings.TrimSpace(fmt.Sprintf("Rule %q is %s. %s", phrase.Rule(v.Plan, e.RuleName), e.Verdict, e.Summarize())))
 		}
 	}
 	return strings.Join(sentences, " ")

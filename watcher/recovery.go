@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -92,7 +93,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		e.Recovery = w.compareWithBreach(found, round.Evaluations)
 		e.Text = w.describeRollback(live) + " " + describeProblem(cmp.Or(evaluationOfRule(found.Rule, round.Evaluations).Reason, breached))
 		if rule := w.Ruling.DecidingRuleName; evaluationOfRule(rule, round.Evaluations).Verdict == rules.VerdictHealthy {
-			e.Text += fmt.Sprintf(" What rule %q had found is gone.", rule)
+			e.Text += fmt.Sprintf(" What rule %q had found is gone.", phrase.Rule(l.OpenWatch.Plan, rule))
 		}
 	case in.Serving.HasJustCrashed:
 		e.Text = w.describeRollback(live) + " It is unclear whether that helped. An instance has just gone down again."

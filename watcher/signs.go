@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -48,7 +49,7 @@ func (l Lane) newSignNote(in LaneInput) (Entry, bool) {
 		case e.Verdict == rules.VerdictInconclusive && !w.wasColdStartNoted:
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicColdStart, Text: e.Summarize()}, true
 		case e.Verdict == rules.VerdictNoData && !slices.Contains(w.rulesNotedWithoutData, e.RuleName) && w.shouldHaveData(evaluations, e.EvaluatedInstant):
-			text := fmt.Sprintf("Rule %q can't judge %s. %s", e.RuleName, w.Deployment.Version, e.Reason)
+			text := fmt.Sprintf("Rule %q can't judge %s. %s", phrase.Rule(w.Plan, e.RuleName), w.Deployment.Version, e.Reason)
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicCannotJudge, Text: text, Evaluations: EvaluationsWithoutQueries(evaluations[i : i+1])}, true
 		}
 	}
@@ -102,11 +103,11 @@ func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) s
 	}
 	for _, e := range evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); spec.Origin == rules.OriginShape && e.Verdict == rules.VerdictBreached {
-			text += fmt.Sprintf(" Rule %q is still breached, but a guess holds no version back. %s", e.RuleName, e.Summarize())
+			text += fmt.Sprintf(" Rule %q is still breached, but a guess holds no version back. %s", phrase.Rule(w.Plan, e.RuleName), e.Summarize())
 			continue
 		}
 		if isHeldBack(w.Plan, e) {
-			text += fmt.Sprintf(" Rule %q is still breached, but new_rules holds that back. %s", e.RuleName, e.Summarize())
+			text += fmt.Sprintf(" Rule %q is still breached, but new_rules holds that back. %s", phrase.Rule(w.Plan, e.RuleName), e.Summarize())
 			continue
 		}
 		if hasTaskFinding(w.Plan, e) {
@@ -115,7 +116,7 @@ func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) s
 		switch e.Sign {
 		case rules.SignNotJudged:
 			if !isQuiet(w.Plan, e) {
-				text += fmt.Sprintf(" Rule %q wasn't judged. %s", e.RuleName, e.Reason)
+				text += fmt.Sprintf(" Rule %q wasn't judged. %s", phrase.Rule(w.Plan, e.RuleName), e.Reason)
 			}
 		case rules.SignIdle, rules.SignRemark:
 			text += " " + e.Reason

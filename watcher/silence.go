@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
@@ -60,15 +61,15 @@ func (l Lane) describeUnseenBreach(in LaneInput) string {
 	}
 	switch e := evaluations[i]; {
 	case e.Verdict == rules.VerdictBlind, e.Verdict == rules.VerdictNoData, w.AreMetricsLost && in.LastEvaluations == nil && in.EvaluationRound == nil:
-		return fmt.Sprintf("Prometheus returns no usable data for rule %q now.", e.RuleName)
+		return fmt.Sprintf("Prometheus returns no usable data for rule %q now.", phrase.Rule(l.OpenWatch.Plan, e.RuleName))
 	case guard.HasEnded(e.Reasoning):
 		return "That was measured earlier, and has ended since."
 	case e.Verdict == rules.VerdictBreached:
 		return ""
 	case e.SequentialTest != nil && e.Verdict == rules.VerdictInconclusive: // its window still has the trouble
-		return fmt.Sprintf("Rule %q doesn't see the breach now.", e.RuleName)
+		return fmt.Sprintf("Rule %q doesn't see the breach now.", phrase.Rule(l.OpenWatch.Plan, e.RuleName))
 	default:
-		return strings.TrimSpace(fmt.Sprintf("Rule %q doesn't see the breach now. %s", e.RuleName, e.Summarize()))
+		return strings.TrimSpace(fmt.Sprintf("Rule %q doesn't see the breach now. %s", phrase.Rule(l.OpenWatch.Plan, e.RuleName), e.Summarize()))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -31,8 +32,8 @@ const (
 // Limits of auto are included and change nothing.
 func findPowerLimitsForRule(c RulingInput, evaluation rules.Evaluation, spec rules.RuleSpec) []PowerLimit {
 	limits := []PowerLimit{
-		{Name: ruleModePowerLimitName, MaxPower: spec.EnforcementMode.MaxPower(), Reason: describeRuleLimit(spec.Name, spec.EnforcementMode.MaxPower(), "mode", cmp.Or(spec.EnforcementMode, rules.ModeNotify).String())},
-		{Name: ruleSeverityPowerLimitName, MaxPower: spec.Severity.MaxPower(), Reason: describeRuleLimit(spec.Name, spec.Severity.MaxPower(), "severity", fmt.Sprint(spec.Severity))},
+		{Name: ruleModePowerLimitName, MaxPower: spec.EnforcementMode.MaxPower(), Reason: describeRuleLimit(phrase.Rule(&c.Plan, spec.Name), spec.EnforcementMode.MaxPower(), "mode", cmp.Or(spec.EnforcementMode, rules.ModeNotify).String())},
+		{Name: ruleSeverityPowerLimitName, MaxPower: spec.Severity.MaxPower(), Reason: describeRuleLimit(phrase.Rule(&c.Plan, spec.Name), spec.Severity.MaxPower(), "severity", fmt.Sprint(spec.Severity))},
 	}
 	if evaluation.Verdict == rules.VerdictNoData {
 		limits = append(limits, PowerLimit{Name: "no data", MaxPower: spec.OnNoData.MaxPower(), Reason: fmt.Sprintf("The rule has no data, and its on_no_data is %s.", spec.OnNoData)})

@@ -72,6 +72,13 @@ func TestOddsAreGivenInWords(t *testing.T) {
 	}
 }
 
+func TestOddsDontCallAValueAboveItsLimitFine(t *testing.T) {
+	e := rules.Evaluation{Verdict: rules.VerdictInconclusive, Reason: "20% fail. Evidence: …", MeasuredValue: new(0.2), Limit: new(0.02), SequentialTest: &rules.SequentialTest{EValue: 1}}
+	if got := Odds(e); got != "That may be chance or a cold start, so nothing is proven yet." {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestHeadlineNamesAVersionOnlyAsAWordOfItsOwn(t *testing.T) {
 	for headline, isNamed := range map[string]bool{
 		"1.4 gets no requests": true, "The executor sees 1.3, not 1.4": true, `Its label is "1.4"`: true, "Rolled back (1.4)": true,

@@ -1,6 +1,10 @@
 package phrase
 
-import "github.com/bakewatch/bakewatch/rules"
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
 
 // Throughput is what people call the kind rules.KindWork, and its default rule. Journals and JSON keep "work".
 const Throughput = "throughput"
@@ -21,6 +25,14 @@ func Rule(plan *rules.Plan, name string) string {
 	spec, _ := plan.FindRule(name)
 	_, isTaken := plan.FindRule(Throughput)
 	if isTaken || spec.Kind != name {
+		return name
+	}
+	return Kind(name)
+}
+
+// RuleAmong is Rule for where only the evaluations of the plan's rules are known.
+func RuleAmong(evaluations []rules.Evaluation, name string) string {
+	if slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool { return e.RuleName == Throughput }) {
 		return name
 	}
 	return Kind(name)

@@ -260,12 +260,21 @@ func Figure(e rules.Evaluation) string {
 	return quantity.Format(*e.MeasuredValue, quantity.Unit(e.Unit))
 }
 
+// IsUndecidedAboveLimit reports whether the value that the reason gives is above its limit, without a verdict so far.
+func IsUndecidedAboveLimit(e rules.Evaluation) bool {
+	value := e.ShownValue()
+	return e.Verdict == rules.VerdictInconclusive && value != nil && e.Limit != nil && *value > *e.Limit
+}
+
 // Odds says in words how near a statistical test is to a breach, or returns "" if the reason leaves that out.
 func Odds(e rules.Evaluation) string {
 	test := e.SequentialTest
+	looksWorse := IsUndecidedAboveLimit(e) || e.Sign == rules.SignColdStart
 	switch {
 	case test == nil || !strings.Contains(e.Reason, " Evidence: "):
 		return ""
+	case test.EValue <= 1 && looksWorse:
+		return "That may be chance or a cold start, so nothing is proven yet."
 	case test.EValue <= 1:
 		return "No sign of a regression."
 	}

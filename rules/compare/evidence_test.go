@@ -125,9 +125,9 @@ func TestCutoffIsRequestedFirst(t *testing.T) {
 		wantReason string // empty: the cutoff is known
 	}{
 		"half a second": {[][]rules.QueryResult{{sample(0.5)}}, ""},
-		"no samples":    {[][]rules.QueryResult{{{}}}, "There is no history."},
-		"zero":          {[][]rules.QueryResult{{sample(0)}}, "There is no history."},
-		"NaN":           {[][]rules.QueryResult{{sample(math.NaN())}}, "There is no history."},
+		"no samples":    {[][]rules.QueryResult{{{}}}, "There is too little history."},
+		"zero":          {[][]rules.QueryResult{{sample(0)}}, "There is too little history."},
+		"NaN":           {[][]rules.QueryResult{{sample(math.NaN())}}, "There is too little history."},
 		"no result":     {[][]rules.QueryResult{{}}, "was not read"},
 		"no query":      {nil, "was not read"},
 		"an error":      {[][]rules.QueryResult{{{Err: rules.NewQueryError(rules.QueryResultPartial, "a store is down")}}}, "a store is down"},
@@ -348,7 +348,7 @@ func TestReasonListsCountsComparisonsAndEvidence(t *testing.T) {
 		return observation, err
 	}
 	result, _ := evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), 1, func(int) []counts { return []counts{{1, 100}, missingCounts} })
-	if want := "Errors: 1% (1 of 100). Usual: 1%. Measured at the next edge. 1 has no data. Evidence: 0.65 to 1, needed: 300."; result.Reason != want {
+	if want := "Errors: 1% (1 of 100). Usual: 1%. Measured at the next edge. 1 has no data for the same minutes. Evidence: 0.65 to 1, needed: 300."; result.Reason != want {
 		t.Errorf("got   %s\nwant  %s", result.Reason, want)
 	}
 	c = newTestConfig()

@@ -17,7 +17,7 @@ const (
 	minHistoryEvents = 100
 	// minWantedHistoryEvents is needed because nothing can be used less than a feature that was never used.
 	minWantedHistoryEvents = 20
-	noHistoryReason        = "There is no history."
+	noHistoryReason        = "There is too little history."
 )
 
 // historyLoader reads what a service counted before a deployment, one request at a time. With a picture, see learnPast.

@@ -101,7 +101,7 @@ func TestUntestableImprovementIsReported(t *testing.T) {
 		better     rules.Margin
 		wantReason string
 	}{
-		"no history":        {func(*simulatedService) func(time.Time) counts { return func(time.Time) counts { return missingCounts } }, rules.Margin{Factor: 2}, "There is no history."},
+		"no history":        {func(*simulatedService) func(time.Time) counts { return func(time.Time) counts { return missingCounts } }, rules.Margin{Factor: 2}, "There is too little history."},
 		"hardly any errors": {func(*simulatedService) func(time.Time) counts { return func(time.Time) counts { return counts{0, 1} } }, rules.Margin{Factor: 2}, "There is too little data, or it varies too much, to tell if the version is 2x better."},
 		"a varying share": {func(s *simulatedService) func(time.Time) counts {
 			return func(at time.Time) counts { return s.drawCounts(1 + 4*float64(at.Hour()%2)) }

@@ -44,7 +44,7 @@ func TestControlWithTooLittleTrafficIsReported(t *testing.T) {
 func TestIdleSlotIsReportedAsHavingNoData(t *testing.T) {
 	s := newSimulatedService(0.002, 300)
 	result, breachedAfter := evaluateUntilBreach(newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s), evaluationsPerBake, func(int) []counts { return []counts{s.drawCounts(50), {0, 0}} })
-	if breachedAfter == 0 || breachedAfter > 5 || result.MaxPower != rules.PowerAsk || !strings.Contains(result.Reason, " has no data.") {
+	if breachedAfter == 0 || breachedAfter > 5 || result.MaxPower != rules.PowerAsk || !strings.Contains(result.Reason, " has no data for the same minutes.") {
 		t.Errorf("after %d evaluations: %+v", breachedAfter, result)
 	}
 }

@@ -46,7 +46,7 @@ func (e *evidence) describeUnusableControl(control *queriedControl, f eprocess.C
 	case e.hadControlStarted && kind == rules.ControlPreviousVersion:
 		return "The control is compared separately."
 	case f.Counts.Total == 0:
-		return e.controlName(kind) + " has no data."
+		return e.controlName(kind) + " has no data for the same minutes."
 	case f.IsImpossibleToImproveOn:
 		return e.describeUntestableImprovement(eprocess.ImprovementImpossible, share)
 	case f.HasTooLittleTraffic:

@@ -145,7 +145,7 @@ func TestUnusableReferenceServiceIsReportedAndIgnored(t *testing.T) {
 		"a failed query":      {forBothQueries(rules.QueryResult{Err: rules.NewQueryError(rules.QueryTimedOut, "too slow")}), rules.UnusableReferencePeriods{}, counts{1, 400}, "Prometheus gives no usable answer: too slow."},
 		"hardly any requests": {counts{3, 3}.queryResults(), rules.UnusableReferencePeriods{}, counts{1, 400}, "It has too little traffic."},
 		"its own deployment":  {counts{200, 400}.queryResults(), rules.UnusableReferencePeriods{PeriodsAffectedByOwnDeployments: []rules.TimeRange{{From: deployedAt.Add(-time.Hour), To: deployedAt.Add(time.Hour)}}}, counts{1, 400}, "Its last deployment has not passed."},
-		"no history":          {counts{200, 400}.queryResults(), rules.UnusableReferencePeriods{}, missingCounts, "There is no history."},
+		"no history":          {counts{200, 400}.queryResults(), rules.UnusableReferencePeriods{}, missingCounts, "There is too little history."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newReferenceScenario()

@@ -82,7 +82,7 @@ func TestOutageOfAllVersionsIsNoBreach(t *testing.T) {
 func TestControlWithoutDataIsReportedAndIgnored(t *testing.T) {
 	s := newSimulatedService(0.002, 300)
 	result, breachedAfter := evaluateUntilBreach(newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s), evaluationsPerBake, func(int) []counts { return []counts{s.drawCounts(30), missingCounts} })
-	if breachedAfter == 0 || result.Comparisons[0].MissingReason == "" || !strings.Contains(result.Reason, "1 has no data.") {
+	if breachedAfter == 0 || result.Comparisons[0].MissingReason == "" || !strings.Contains(result.Reason, "1 has no data for the same minutes.") {
 		t.Errorf("after %d evaluations: %+v", breachedAfter, result)
 	}
 	if result.MaxPower != rules.PowerAsk {
@@ -110,7 +110,7 @@ func TestRuleHasNoDataWithNothingToCompareWith(t *testing.T) {
 	d.PreviousVersion = ""
 	result, breachedAfter := evaluateUntilBreach(newEvidenceWithHistory(t, newTestConfig(), d, s), 20, func(int) []counts { return []counts{s.drawCounts(100)} })
 	if breachedAfter != 0 || result.Verdict != rules.VerdictNoData || result.SequentialTest != nil ||
-		!strings.Contains(result.Reason, "There is no older version to compare with. There is no history.") {
+		!strings.Contains(result.Reason, "There is no older version to compare with. There is too little history.") {
 		t.Errorf("after %d evaluations: %+v", breachedAfter, result)
 	}
 }

@@ -167,8 +167,8 @@ func TestThePreviousVersionHasNoData(t *testing.T) {
 		want     rules.Verdict
 		why      string
 	}{
-		"with a baseline":    {nil, rules.VerdictBreached, " 1 has no data."},
-		"without a baseline": {[]rules.ControlGroupKind{rules.ControlPreviousVersion}, rules.VerdictNoData, "There is nothing to compare with. 1 has no data."},
+		"with a baseline":    {nil, rules.VerdictBreached, " 1 has no data for the same minutes."},
+		"without a baseline": {[]rules.ControlGroupKind{rules.ControlPreviousVersion}, rules.VerdictNoData, "There is nothing to compare with. 1 has no data for the same minutes."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := promtest.NewInProcessServer(t)
@@ -193,7 +193,7 @@ func TestTooLittleHistoryIsNoData(t *testing.T) {
 	addPods(t, server, "1", "abc", -1000, 0, returnZeroRestarts) // less than one pod-hour
 	addPods(t, server, "2", "x", 0, 300, newLoopingPodRestartsFunc(0))
 	got := learnBaselineAndEvaluateRule(t, server, newOptions(), newComparisonSettings(rules.ControlBeforeDeployment), 20)[19]
-	if got.Verdict != rules.VerdictNoData || got.Reason != "There is nothing to compare with. There is no history." {
+	if got.Verdict != rules.VerdictNoData || got.Reason != "There is nothing to compare with. There is too little history." {
 		t.Errorf("%v, %s", got.Verdict, got.Reason)
 	}
 }

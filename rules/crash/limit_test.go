@@ -39,8 +39,8 @@ func TestMaxWithAComparison(t *testing.T) {
 	}{
 		"above max":             {"0", true, 1, rules.PowerAuto, "1 restart in 15s. Limit: 0. Restarts: 240 per pod-hour (1 in 0.25 pod-minutes). Usual: 0 per pod-hour."},
 		"below max":             {"9", true, 3, rules.PowerAsk, "Restarts: 240 per pod-hour (3 in 0.75 pod-minutes). Usual: 0 per pod-hour. 3 restarts in 45s. Limit: 9. Evidence: "},
-		"above max, no history": {"2", false, 3, rules.PowerAuto, "3 restarts in 45s. Limit: 2. There is nothing to compare with. There is no history."},
-		"below max, no history": {"9", false, 0, rules.PowerAuto, "2 restarts in 5m. Limit: 9. There is nothing to compare with. There is no history."},
+		"above max, no history": {"2", false, 3, rules.PowerAuto, "3 restarts in 45s. Limit: 2. There is nothing to compare with. There is too little history."},
+		"below max, no history": {"9", false, 0, rules.PowerAuto, "2 restarts in 5m. Limit: 9. There is nothing to compare with. There is too little history."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := promtest.NewInProcessServer(t)

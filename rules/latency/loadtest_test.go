@@ -66,7 +66,7 @@ func TestComparisonWithALoadTest(t *testing.T) {
 			60, "", false,
 			[]rules.ControlGroupKind{rules.ControlBeforeDeployment, rules.ControlLoadTest},
 			rules.VerdictNoData,
-			"It is unknown what counts as slow. There is no history.",
+			"It is unknown what counts as slow. There is too little history.",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/percentile"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -22,7 +23,7 @@ func DescribeAcceptance(r *authority.Ruling) string {
 	if len(change) == 0 {
 		return ""
 	}
-	offer := fmt.Sprintf("If the change is intended, accept %q %s", r.DecidingRuleName, change)
+	offer := fmt.Sprintf("If the change is intended, accept %q %s", phrase.RuleAmong(r.Evaluations, r.DecidingRuleName), change)
 	isOfMean := !slices.ContainsFunc(change, func(c ceiling.Ceiling) bool { return c.Unit != quantity.UnitSeconds })
 	if isOfMean && r.DecidingEvaluation().Latency != "" { // or it would read as a ceiling of that percentile
 		offer += " (mean latency)"

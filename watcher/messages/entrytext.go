@@ -7,9 +7,11 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 // DescribeEntry describes an entry of the journal in one line. Entries from newer versions of Bakewatch
@@ -64,6 +66,8 @@ func DescribeEntry(e watcher.Entry) string {
 		return text
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
 		return e.Deployment.Version + ": " + string(e.Deployment.Step) + prefixNonEmpty(" ", e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
+	case e.NoteTopic == topic.StartFound && e.Text == "":
+		return "The metrics were checked for when the rollout began."
 	}
 	return cmp.Or(e.Text, e.LiveMismatch.Text, prefixNonEmpty("Recorded: ", strings.ReplaceAll(string(e.NoteTopic), "-", " ")), string(e.Kind))
 }
@@ -137,7 +141,7 @@ func formatNotificationDelivery(d watcher.NotificationDelivery) string {
 		return fmt.Sprintf("%s (%s) couldn't deliver the notification about entry %d: %s", d.Channel, d.Audience, d.NotifiedEntrySeq, d.FailureReason)
 	}
 	if d.IsLeftOut {
-		return fmt.Sprintf("%s (%s) takes no notification about entry %d.", d.Channel, d.Audience, d.NotifiedEntrySeq)
+		return fmt.Sprintf("%s (%s) skipped the notification about entry %d, which is of a kind that it doesn't get.", d.Channel, d.Audience, d.NotifiedEntrySeq)
 	}
 	return fmt.Sprintf("%s (%s) delivered the notification about entry %d.", d.Channel, d.Audience, d.NotifiedEntrySeq)
 }
@@ -145,7 +149,7 @@ func formatNotificationDelivery(d watcher.NotificationDelivery) string {
 func formatVerdicts(evaluations []rules.Evaluation) string {
 	parts := make([]string, len(evaluations))
 	for i, e := range evaluations {
-		parts[i] = e.RuleName + " " + e.Verdict.String()
+		parts[i] = phrase.RuleAmong(evaluations, e.RuleName) + " " + e.Verdict.String()
 	}
 	return "Rules: " + strings.Join(parts, ", ") + "."
 }

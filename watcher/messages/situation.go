@@ -187,7 +187,7 @@ func describeRuleThatCannotCount(w *watcher.Watch) string {
 		spec, _ := w.Plan.FindRule(e.RuleName)
 		isMissed := spec.EnforcementMode != rules.ModeShadow && !spec.IsSideRule() && !spec.WatchesLife() && (e.Sign != rules.SignNotJudged || spec.Kind == "error-rate")
 		if isMissed && e.RuleName != deciding.RuleName && (e.Verdict == rules.VerdictNoData || e.Verdict == rules.VerdictBlind) {
-			return fmt.Sprintf("Rule %q can't count, so more may be wrong. %s.", e.RuleName, rules.FirstSentenceWithoutPeriod(e.Reason))
+			return fmt.Sprintf("Rule %q can't count, so more may be wrong. %s.", phrase.Rule(w.Plan, e.RuleName), rules.FirstSentenceWithoutPeriod(e.Reason))
 		}
 	}
 	return ""

@@ -107,7 +107,7 @@ func (s WatchStatus) DescribeBlindness() string {
 	for _, e := range s.Evaluations {
 		isBehind := e.Verdict == rules.VerdictInconclusive && e.MaxPower == rules.PowerNone && e.MeasuredValue == nil && e.Reason != ""
 		if e.Verdict == rules.VerdictBlind || isBehind {
-			return fmt.Sprintf("Rule %q has no verdict now. %s", e.RuleName, e.Reason)
+			return fmt.Sprintf("Rule %q has no verdict now. %s", phrase.Rule(s.Plan, e.RuleName), e.Reason)
 		}
 	}
 	return ""
@@ -194,11 +194,21 @@ func (s WatchStatus) DescribeNextStep() string {
 		return fmt.Sprintf("The bake is over. %s is watched until the result is clear.", s.Version)
 	case s.Finding() == "" && s.Plan != nil && slices.ContainsFunc(s.Evaluations, s.awaitsReport):
 		return fmt.Sprintf("It is watched until %s, and can't pass until bakewatch evidence reports a good result.", s.FormatDeadline(s.BakeEndsAt))
-	case s.Finding() == "":
+	case s.Finding() == "" && slices.ContainsFunc(s.Evaluations, s.isAboveLimit):
+		return fmt.Sprintf("That is above the limit. Bakewatch first rules out chance and a cold start. It is watched until %s.", s.FormatDeadline(s.BakeEndsAt))
+	case s.Finding() == "" && !slices.ContainsFunc(s.Evaluations, isInColdStart):
 		return fmt.Sprintf("If that stays so, it passes at %s.", s.FormatDeadline(s.BakeEndsAt))
 	}
 	return fmt.Sprintf("It is watched until %s.", s.FormatDeadline(s.BakeEndsAt))
 }
+
+// isAboveLimit is true from when errors exceed their max until the rule has decided.
+func (s WatchStatus) isAboveLimit(e rules.Evaluation) bool {
+	spec, _ := cmp.Or(s.Plan, &rules.Plan{}).FindRule(e.RuleName)
+	return spec.Kind == "error-rate" && spec.EnforcementMode != rules.ModeShadow && phrase.IsUndecidedAboveLimit(e)
+}
+
+func isInColdStart(e rules.Evaluation) bool { return e.Sign == rules.SignColdStart }
 
 func (s WatchStatus) awaitsReport(e rules.Evaluation) bool {
 	spec, _ := s.Plan.FindRule(e.RuleName)

@@ -64,6 +64,10 @@ func TestNextStepPromisesAPassOnlyWithoutAFinding(t *testing.T) {
 	expect(t, s.DescribeNextStep(), "The rollout isn't finished. After it, 2.4.0 is watched for 30m.")
 	s.BakeEndsAt = noon
 	expect(t, s.DescribeNextStep(), "If that stays so, it passes at 12:00.")
+	s.Plan.Rules = append(s.Plan.Rules, rules.RuleSpec{Name: "5xx", Kind: "error-rate", EnforcementMode: rules.ModeEnforce})
+	unproven := rules.Evaluation{RuleName: "5xx", Verdict: rules.VerdictInconclusive, MeasuredValue: new(0.2), Limit: new(0.02), SequentialTest: &rules.SequentialTest{EValue: 1}}
+	s.Evaluations = []rules.Evaluation{unproven}
+	expectPart(t, s.DescribeNextStep(), "That is above the limit.")
 	s.Evaluations = []rules.Evaluation{{Verdict: rules.VerdictBlind, Reason: "no answer"}}
 	expect(t, s.DescribeNextStep(), "It is watched until 12:00.")
 	s.Now = noon.Add(time.Minute)

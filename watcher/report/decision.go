@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -111,9 +112,9 @@ func describeEndOfControl(run control.Run) string {
 
 func describeRuling(r authority.Ruling, plan *rules.Plan) string {
 	groups := rules.JoinAnd(slices.Sorted(maps.Keys(r.MatchedAuthority.RequiredVotesByGroup)))
-	found := fmt.Sprintf("Rule %q was breached. ", r.DecidingRuleName)
+	found := fmt.Sprintf("Rule %q was breached. ", phrase.Rule(plan, r.DecidingRuleName))
 	if r.IsForMissingData {
-		found = fmt.Sprintf("Rule %q had no data. ", r.DecidingRuleName)
+		found = fmt.Sprintf("Rule %q had no data. ", phrase.Rule(plan, r.DecidingRuleName))
 	}
 	if a := r.BreachAttribution(); a.Cause.MaxPower() < rules.PowerAuto {
 		a.Reasons = nil

@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/alertmanager"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -142,7 +143,7 @@ func (e *editionChanges) addPlan(before, after rules.Plan) {
 		}
 	}
 	if len(added) > 0 {
-		addChange(&e.More, before.Service, "The default rules %s get all the power that the authority gives them (merge_rules).", rules.JoinAnd(added))
+		addChange(&e.More, before.Service, "The default rules %s get all the power that the authority gives them (merge_rules).", rules.JoinAnd(phrase.Rules(&after, added)))
 	}
 	if before.Pace != after.Pace && after.Pace == pace.Quick {
 		addChange(&e.More, before.Service, "Errors that don't fall end the warm-up early, and a late major outage gets only 5m to end (pace).")
@@ -182,7 +183,7 @@ func (e *editionChanges) addRule(service string, was, now rules.RuleSpec) {
 		}
 	}
 	if now.RefusalsRollBack && !was.RefusalsRollBack {
-		addChange(&e.More, service, "Rule %q counts refusals such as 403 or 404 like errors, if they replace most successes (refusals_roll_back).", now.Name)
+		addChange(&e.More, service, "Rule %q counts refusals such as 403 or 404 like errors, if they replace most successes (refusals_roll_back).", phrase.Kind(now.Name))
 	}
 	if now.Kind == "security-scan" && !bytes.Equal(was.Options, now.Options) {
 		addChange(&e.Fewer, service, "Rule %q passes findings that the previous version has too (new_only).", now.Name)

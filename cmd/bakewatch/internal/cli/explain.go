@@ -172,7 +172,7 @@ func (r ruleExplanation) formatEvidenceAndSettings() []string {
 	}
 	lines = append(lines, e.Attribution.String())
 	if r.RuleKind != "" {
-		lines = append(lines, fmt.Sprintf("Kind: %s, severity: %s, mode: %s, window: %s.", r.RuleKind, r.Severity, r.EnforcementMode, e.Window))
+		lines = append(lines, fmt.Sprintf("Kind: %s, severity: %s, mode: %s, counted over: %s.", phrase.Kind(r.RuleKind), r.Severity, r.EnforcementMode, e.Window))
 	}
 	return append(lines, prefixNonEmpty("Query: ", e.PromQL.String()))
 }

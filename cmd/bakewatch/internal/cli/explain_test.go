@@ -58,13 +58,13 @@ Rule "5xx": breached at 11:58
   search: 0.5% (10 of 2,000). Usual: 0.1%. This increase doesn't count against the deployment.
   cart: 0.1% (2 of 2,000). Usual: 0.1%.
   The cause is unclear. payments 3.1.0 went live when it began.
-  Kind: error-rate, severity: critical, mode: enforce, window: 5m.
+  Kind: error-rate, severity: critical, mode: enforce, counted over: 5m.
   Query: sum(x{v="2.4.0"})
 
 Rule "restarts": inconclusive
   0 restarts in 5m.
   Limit: 0.
-  Kind: crash, severity: warning, mode: shadow, window: 5m.
+  Kind: crash, severity: warning, mode: shadow, counted over: 5m.
 `},
 		"no breach": {newBakingTestWatch(), `checkout 2.4.0 (production): No problem found so far.
 

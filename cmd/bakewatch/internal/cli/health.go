@@ -24,10 +24,14 @@ func newHealthCommand(p *Program) *cobra.Command {
 		Long: `Check over HTTP that the daemon on this machine runs. Exits 0 if it does, otherwise 1. A daemon that
 asks for a password or a certificate counts as running.
 
-With --ready, its API must also answer, its store must be there, and no lane may be damaged.
+With --ready, its API must also answer, its store must be there, and no service's journal entries may be damaged.
 A standby is ready while the active replica answers.`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
+			isUnnamed := file == "" && !cmd.Flags().Changed("url")
+			if isUnnamed && fileExists(DefaultDaemonConfigFile) {
+				file = DefaultDaemonConfigFile
+			}
 			if file != "" {
 				question.daemonHTTPAddress = p.httpAddressFromConfigFileOrDefault(file)
 			}
@@ -35,7 +39,7 @@ A standby is ready while the active replica answers.`,
 		}),
 	}
 	cmd.Flags().StringVar(&question.baseURL, "url", question.baseURL, "URL of the daemon")
-	cmd.Flags().StringVarP(&file, "config", "c", "", "read the URL from the config file")
+	cmd.Flags().StringVarP(&file, "config", "c", "", "read the URL from this config file (default bakewatch.toml, if it exists here)")
 	cmd.Flags().BoolVar(&question.requiresReadiness, "ready", false, "also check that it is ready")
 	cmd.MarkFlagsMutuallyExclusive("url", "config")
 	return cmd

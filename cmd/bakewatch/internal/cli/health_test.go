@@ -98,6 +98,12 @@ func TestHealthWithDaemonFile(t *testing.T) {
 			}
 		})
 	}
+	t.Run("the file in this folder", func(t *testing.T) {
+		t.Chdir(filepath.Dir(startFakeHTTPDaemonAndWriteConfig(t, clear, http.StatusTeapot, false)))
+		b := newCLITest(t)
+		b.runAndExpectExitCode(exitCodeFailed, "health")
+		b.expectStderrContains("status 418")
+	})
 	t.Run("--url verifies the certificate", func(t *testing.T) {
 		server := httptest.NewUnstartedServer(http.NotFoundHandler())
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)

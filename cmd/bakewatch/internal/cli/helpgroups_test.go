@@ -32,7 +32,7 @@ func TestCommandsOfOtherToolsSuggestOurs(t *testing.T) {
 	t.Parallel()
 	for theirs, ours := range map[string]string{"status": "show", "pause": "disarm", "promote": "answer", "validate": "check", "silence": "disarm", "mute": "disarm", "ack": "answer"} {
 		var out bytes.Buffer
-		if code := Run(t.Context(), []string{theirs}, nil, &out, &out); code != 2 || !strings.Contains(out.String(), "\t"+ours) || strings.Contains(out.String(), "\tarm") {
+		if code := Run(t.Context(), []string{theirs}, nil, &out, &out); code != 2 || !strings.Contains(out.String(), " "+ours+"\n") || strings.Contains(out.String(), " arm\n") {
 			t.Errorf("%s: exit %d: %s", theirs, code, &out)
 		}
 	}

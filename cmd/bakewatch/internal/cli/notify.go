@@ -24,13 +24,15 @@ func newNotifyCommandWithSubcommands(p *Program) *cobra.Command {
 
 func newSendTestMessageCommand(p *Program) *cobra.Command {
 	var file string
+	var hold time.Duration
 	cmd := &cobra.Command{
 		Use:   "test CHANNEL",
 		Short: "Send a test message over a channel",
 		Long: `Send a test message over a [channel.NAME] of the config file. The daemon doesn't need to run.
 
 A pager gets each kind of event: an alert of each severity and, in PagerDuty, a change event. The alerts
-are resolved at once, but may still notify whoever is on call.
+are resolved at once, but may still notify whoever is on call. Alertmanager sends nothing for an alert
+that ends within its group_wait, so use --hold to test the way to a phone.
 
 Exits 1 if the message couldn't be delivered.`,
 		Example: "  bakewatch notify test slack-checkout --config /etc/bakewatch/bakewatch.toml",
@@ -43,6 +45,7 @@ Exits 1 if the message couldn't be delivered.`,
 			if channel.statusOptions != nil {
 				return p.testStatusChannel(cmd.Context(), channel)
 			}
+			channel.hold = hold
 			told, err := channel.sendTestMessageAndCloseIncident(cmd.Context(), p.now())
 			if err != nil {
 				return err
@@ -51,6 +54,7 @@ Exits 1 if the message couldn't be delivered.`,
 		}),
 	}
 	cmd.Flags().StringVarP(&file, "config", "c", DefaultDaemonConfigFile, "the config file")
+	cmd.Flags().DurationVar(&hold, "hold", 0, "let each of a pager's three alerts fire for this long, such as 1m")
 	return cmd
 }
 
@@ -59,6 +63,7 @@ type configuredChannel struct {
 	channelName, channelKind, clusterName string
 	notifier                              actions.Notifier
 	statusOptions                         commitstatus.Options // in place of notifier
+	hold                                  time.Duration        // for which each test alert fires
 }
 
 type testMessageDelivery struct {

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/internal/pagers"
@@ -44,13 +45,21 @@ func (c configuredChannel) testPager(ctx context.Context, pager pagers.Pager, m 
 }
 
 func (c configuredChannel) openAndResolveAlert(ctx context.Context, m actions.Message) (tested testedKind, err error) {
+	if err := ctx.Err(); err != nil {
+		return tested, err
+	}
+	sending := context.WithoutCancel(ctx) // so that Ctrl-C leaves no alert open
 	tested.Kind, m.Alert.Step = string(m.Alert.Severity), paging.Open
-	tested.Receipt, err = c.sendMessage(ctx, tested.Kind, m)
+	tested.Receipt, err = c.sendMessage(sending, tested.Kind, m)
 	if err != nil {
 		return tested, err
 	}
+	select {
+	case <-time.After(c.hold):
+	case <-ctx.Done():
+	}
 	m.Alert.Step = paging.Resolve
-	tested.CloseReceipt, err = c.sendMessage(ctx, tested.Kind+"-over", m)
+	tested.CloseReceipt, err = c.sendMessage(sending, tested.Kind+"-over", m)
 	if err != nil {
 		return tested, fmt.Errorf("the message was delivered, but closing it failed, so close it yourself: %w", err)
 	}

@@ -27,7 +27,7 @@ func TestEachCommandThatAMessagePrintsWorks(t *testing.T) {
 	ran := runPrintedCommands(t, "testdata/commands/day.plantest")
 	for _, command := range []string{
 		"answer N roll-back --question N", "answer N keep --question N", "answer N looking --question N", "answer N accept --question N", "answer N accept --reason …",
-		"rollback N --reason …", "rollback N --from N --to N --reason …", "rollback N --release --reason …", "wrong N --reason …", "cancel N", "show N", "explain N",
+		"rollback N --reason …", "rollback N --from N --to N --reason …", "rollback N --release --reason …", "false-alarm N --reason …", "cancel N", "show N", "explain N",
 	} {
 		if !ran["bakewatch "+command] {
 			t.Errorf("no message prints %q, only %q", command, slices.Sorted(maps.Keys(ran)))

@@ -33,7 +33,7 @@ func (p *Program) setUpWatchPrintingCommand(cmd *cobra.Command, print func(w wat
 		ref.NumberEventIDOrService, ref.SearchesJournal = args[0], true
 		w, err := daemon.desk.ShowWatch(ctx, ref)
 		if err != nil {
-			return withErrorHint(err, "to see all services: bakewatch list")
+			return withErrorHint(err, "a service appears with its first deployment; to see those that have a plan: bakewatch list --protection")
 		}
 		if w.PreparedCandidate != nil { // it has no ruling to explain
 			print = p.printWatch

@@ -76,7 +76,7 @@ func TestTryFindsABadRestartInTwoHoursAndOverwritesNothing(t *testing.T) {
 		}
 	}
 	r.runAndExpectExitCode(0, "check", "--explain", "--config", filepath.Join(r.folder, "bakewatch.toml"))
-	if !strings.Contains(r.stdout.String(), "rolls back at once") {
+	if !strings.Contains(r.stdout.String(), "rolls back without asking") {
 		t.Errorf("the commented lines don't protect:\n%s", r.stdout.String())
 	}
 	testkit.WriteFile(t, filepath.Join(r.folder, "plans/broken.toml"), "service = ")

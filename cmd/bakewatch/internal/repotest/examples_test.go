@@ -50,15 +50,15 @@ func TestCheckExplainsWhatIsDecided(t *testing.T) {
 		power                      rules.Power
 		said                       string
 	}{
-		{"checkout", "production", "error-rate", rules.StrategyRolling, day, rules.PowerAuto, "1. Severity critical: Bakewatch rolls back at once."},
+		{"checkout", "production", "error-rate", rules.StrategyRolling, day, rules.PowerAuto, "1. Severity critical: Bakewatch rolls back without asking."},
 		{"checkout", "production", "latency", rules.StrategyRolling, day, rules.PowerAsk, "2. Otherwise: 1 of oncall must agree"},
 		{"checkout", "production", "error-rate", rules.StrategyRolling, freeze, rules.PowerAsk, "People must agree while calendar freeze is on"},
 		{"checkout", "production", "scan", rules.StrategyRolling, day, rules.PowerNotify, `Bakewatch only notifies about "scan"`},
-		{"orders", "staging", "error-rate", rules.StrategyRolling, night, rules.PowerAuto, "1. In staging: Bakewatch rolls back at once."},
+		{"orders", "staging", "error-rate", rules.StrategyRolling, night, rules.PowerAuto, "1. In staging: Bakewatch rolls back without asking."},
 		{"orders", "staging", "latency", rules.StrategyRolling, day, rules.PowerAsk, `Bakewatch asks first about "latency"`},
 		{"orders", "production", "error-rate", rules.StrategyRolling, night, rules.PowerVeto, "2. While calendar night is on: Bakewatch rolls back after 10m unless"},
 		{"orders", "production", "error-rate", rules.StrategyRolling, day, rules.PowerAsk, "3. Otherwise: 1 of oncall must agree"},
-		{"search", "production", "error-rate", rules.StrategyBlueGreen, day, rules.PowerAuto, "1. Blue-green deployment: Bakewatch rolls back at once."},
+		{"search", "production", "error-rate", rules.StrategyBlueGreen, day, rules.PowerAuto, "1. Blue-green deployment: Bakewatch rolls back without asking."},
 		{"search", "production", "error-rate", rules.StrategyBlueGreen, freeze, rules.PowerNotify, "Bakewatch only notifies where no [[rollback]] matches, while calendar freeze is on"},
 		{"search", "production", "error-rate", rules.StrategyRolling, day, rules.PowerNotify, "2. Otherwise: Bakewatch only notifies."},
 		{"payments", "production", "latency", rules.StrategyRolling, day, rules.PowerNotify, "Bakewatch only notifies, because no rule is enforced"},

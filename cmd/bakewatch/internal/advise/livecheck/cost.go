@@ -83,7 +83,7 @@ func (c *cost) describe(scrapeInterval time.Duration) string {
 	took := max(time.Millisecond, c.took.Round(time.Millisecond))
 	text += fmt.Sprintf(". Queries per evaluation: %d, in %s together", c.queries, quantity.Format(took.Seconds(), quantity.UnitSeconds))
 	if c.PastSamples > 0 {
-		text += ". The past takes about " + quantity.FormatNumber(roundToTwoDigits(float64(c.PastSamples))) + " samples, once"
+		text += ". Reading the history takes about " + quantity.FormatNumber(roundToTwoDigits(float64(c.PastSamples))) + " samples, once"
 	}
 	return text
 }

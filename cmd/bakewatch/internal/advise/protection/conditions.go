@@ -40,7 +40,7 @@ func (f facts) listRuleConditions(r authority.Ruling) (conditions []string) {
 	switch err := f.errorRules[r.DecidingRuleName].err; {
 	case errors.Is(err, errNotAsked) && !f.lacksJournal: // the demo simulates them
 	case errors.Is(err, errNotAsked):
-		conditions = append(conditions, "the series of rule "+r.DecidingRuleName)
+		conditions = append(conditions, "Prometheus having data for rule "+r.DecidingRuleName)
 	case errors.Is(err, livecheck.ErrIdle):
 		conditions = append(conditions, "enough requests ("+err.Error()+")")
 	case errors.Is(err, livecheck.ErrShortHistory):

@@ -32,7 +32,7 @@ func TestOfflineForecastSaysWhatItDependsOn(t *testing.T) {
 		change func(*world)
 		want   string // outcome|reason|conditions|next step|line
 	}{
-		"all is set": {func(*world) {}, `^would be rolled back\|\|the series of rule error-rate, a healthy version to roll back to and the daemon's state.*\|\|$`},
+		"all is set": {func(*world) {}, `^would be rolled back\|\|Prometheus having data for rule error-rate, a healthy version to roll back to and the daemon's state.*\|\|$`},
 		"the script is missing": {
 			func(w *world) { w.daemon.set(executorLine) }, `^would stay live, because its rollback would fail\|Executor deployer .*rollback.sh.*\|.*the machine`,
 		},
@@ -43,7 +43,7 @@ func TestOfflineForecastSaysWhatItDependsOn(t *testing.T) {
 		},
 		"nothing names the first version": {
 			func(w *world) { w.plan[""] = []table{{`mode = "enforce"`}} },
-			`^would only be reported until a version has passed\|After that, it would be rolled back\..*--previous.*\|live = `,
+			`^would only be reported, for now\|Once a good version has passed its bake, a bad one would be rolled back\..*--previous.*\|live = `,
 		},
 		"there is no executor":    {func(w *world) { w.daemon, w.plan["rollback"] = table{groupLine}, nil }, `^would only be reported\|Still.*\|executor\.deployer = `},
 		"errors are not listed":   {listRule(`kind = "instances"`), `^would be rolled back if people agree\|Rule error-rate asks at most.*\|merge_rules = true$`},

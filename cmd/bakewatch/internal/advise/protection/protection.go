@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -38,8 +39,8 @@ func (f facts) describe() watcher.Protection {
 	case f.executor.obstacle != "" && ruling.Power >= rules.PowerAsk:
 		p.Power, p.Outcome = rules.PowerNotify, "would stay live, because its rollback would fail"
 	case f.executor.obstacle == "" && f.lacksJournal && later.Power > ruling.Power:
-		p.Outcome += " until a version has passed"
-		reasons = slices.Insert(reasons, 0, "After that, it "+f.describeOutcome(later)+".")
+		p.Outcome += ", for now"
+		reasons = slices.Insert(reasons, 0, "Once a good version has passed its bake, a bad one "+f.describeOutcome(later)+".")
 	}
 	if witnesses, isSure := f.listWitnesses(); !isSure && len(witnesses) > 0 {
 		strongest := slices.DeleteFunc(slices.Clone(witnesses), func(spec rules.RuleSpec) bool { return f.decide(spec).Power < ruling.Power })
@@ -112,7 +113,7 @@ func (f facts) describeOutcome(r authority.Ruling) string {
 func (f facts) listObstacles() (sentences []string) {
 	for _, spec := range f.Plan.Rules {
 		if obstacle := f.errorRules[spec.Name].obstacle; obstacle != "" {
-			sentences = append(sentences, fmt.Sprintf("Rule %s can't work: %s.", spec.Name, obstacle))
+			sentences = append(sentences, fmt.Sprintf("Rule %s can't work: %s.", phrase.Rule(&f.Plan, spec.Name), obstacle))
 		}
 	}
 	if obstacle := f.executor.obstacle; obstacle != "" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -106,7 +107,7 @@ func (f facts) listPlanSteps(spec rules.RuleSpec, ceiling rules.Power) (steps []
 		steps = append(steps, step{"decide", fmt.Sprintf("In no. %d of %s, set", match.AuthorityIndex+1, f.placeTable("authority")), line})
 	}
 	if spec.Severity.MaxPower() < goal {
-		steps = append(steps, step{"severity", fmt.Sprintf("In rule %q of %s, set", spec.Name, f.place("rule."+spec.Name+".severity")), `severity = "critical"`})
+		steps = append(steps, step{"severity", fmt.Sprintf("In rule %q of %s, set", phrase.Rule(&f.Plan, spec.Name), f.place("rule."+spec.Name+".severity")), `severity = "critical"`})
 	}
 	if spec.EnforcementMode != rules.ModeEnforce {
 		steps = append(steps, f.newModeStep(spec, rules.ModeEnforce))
@@ -129,7 +130,7 @@ func (f facts) newModeStep(spec rules.RuleSpec, mode rules.EnforcementMode) step
 	key, line := "rule."+spec.Name+".mode", fmt.Sprintf("mode = %q", mode)
 	switch {
 	case cmp.Or(f.Switches.Own[key], f.Switches.Template[key]) == spec.EnforcementMode.String():
-		return step{"mode", fmt.Sprintf("In rule %q of %s, set", spec.Name, f.place(key)), line}
+		return step{"mode", fmt.Sprintf("In rule %q of %s, set", phrase.Rule(&f.Plan, spec.Name), f.place(key)), line}
 	case spec.Origin != "" && spec.WatchesLife() && f.Daemon.NewRulesMode != rules.ModeUnset && f.Daemon.NewRulesMode < mode:
 		return step{"new_rules", "At the top of " + daemonFile + ", set", fmt.Sprintf("new_rules = %q", mode)}
 	case f.isDerived() && f.Switches.Template["mode"] == mode.String():
