@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	planWithPresetTOML = planHeaderTOML + "preset = 'prometheus-http'\nselect.version = 'version'\n"
-	onCallTOML         = "[group.oncall]\npeople = ['ana']\n"
-	askTOML            = "authority = [{ decide = 'ask', needs = { oncall = 1 }, on_timeout = 'roll-back' }]\n"
-	rollbackTOML       = "mode = 'enforce'\nrollback = [{ use = 'log', reversible = true }]\n"
+	planWithPresetTOML   = planHeaderTOML + "preset = 'prometheus-http'\nselect.version = 'version'\n"
+	executorAndGroupTOML = "[executor.e]\nuse = 'exec'\ncommand = ['/x']\n[group.oncall]\npeople = ['ana']\n"
+	askTOML              = "authority = [{ decide = 'ask', needs = { oncall = 1 }, within = '5m', on_timeout = 'roll-back' }]\n"
+	rollbackTOML         = "mode = 'enforce'\nrollback = [{ use = 'e', reversible = true }]\n"
 )
 
 var toFormerNames = strings.NewReplacer("on_timeout", "silence", "follow_up_checks", "later_looks", "error_counters", "own_signs", "throughput", "work")
@@ -28,12 +28,12 @@ func TestBothNamesGiveTheSamePlan(t *testing.T) {
 		"defaults":  {daemon: "[defaults]\nfollow_up_checks = ['2h']\n"},
 		"template": {
 			daemon: "[template.web]\nerror_counters = false\nmerge_rules = true\nrule = [{ kind = 'throughput' }]\n",
-			plan:   "extends = ['web']\nrule = [{ name = 'throughput', severity = 'critical' }]\n",
+			plan:   "extends = 'web'\nrule = [{ name = 'throughput', severity = 'critical' }]\n",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			load := func(daemon, plan string) rules.Plan {
-				p := loadOnePlan(t, minimalDaemonTOML+onCallTOML+daemon, planWithPresetTOML+plan)
+				p := loadOnePlan(t, minimalDaemonTOML+executorAndGroupTOML+daemon, planWithPresetTOML+plan)
 				p.Hash = ""
 				return p
 			}
@@ -87,7 +87,7 @@ func TestTheBudgetOfAServiceHasTwoNames(t *testing.T) {
 
 func TestAnOwnRuleKeepsTheNameThroughput(t *testing.T) {
 	const own = "merge_rules = true\nrule = [{ name = 'throughput', kind = 'query', expr = 'x', min = 1 }]\n"
-	p := loadOnePlan(t, minimalDaemonTOML, planWithPresetTOML+rollbackTOML+own+"authority = [{ rules = ['throughput'], decide = 'auto' }]\n")
+	p := loadOnePlan(t, minimalDaemonTOML+executorAndGroupTOML, planWithPresetTOML+rollbackTOML+own+"authority = [{ rules = ['throughput'], decide = 'auto' }]\n")
 	if spec, _ := p.FindRule("throughput"); spec.Kind != "query" || p.Authorities[0].RuleNames[0] != "throughput" {
 		t.Errorf("the rule is of the kind %q, and the authority is for %q", spec.Kind, p.Authorities[0].RuleNames)
 	}

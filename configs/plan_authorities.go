@@ -84,7 +84,7 @@ func (l *planLoader) requireSigningForAutomaticRollback(t strict.Table, decide r
 func (l *planLoader) applyDefaultsAndCheckVoteSettings(t strict.Table, a *rules.AuthorityClause) {
 	reason := fmt.Sprintf("decide = %q", a.Power)
 	if a.OnVoteTimeout == rules.RollBackOnVoteTimeout {
-		reason = `silence = "roll-back"`
+		reason = `on_timeout = "roll-back"`
 	}
 	if len(a.RequiredVotesByGroup) == 0 {
 		t.AddError("needs", "needs is required with "+reason, "name who decides, such as needs = { oncall = 1 }")

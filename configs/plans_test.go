@@ -160,7 +160,7 @@ func TestCrashRuleEvaluationMethod(t *testing.T) {
 		"breach with limit and compare_to":       {crash + "max = 2\ncompare_to = ['before']\n", "", "breached once the new version is proven 1.25x worse than usual, or as soon as"},
 		"breach without limit":                   {crash, "", "breached once the new version is proven"},
 		"false alarms with limit and compare_to": {crash + "max = 2\ncompare_to = ['before']\n", "", ", not counting plain limits.\n"},
-		"false alarms without limit":             {crash, "", "is blamed by chance.\n"},
+		"false alarms without limit":             {crash, "", "is flagged by chance.\n"},
 		"select = none":                          {crash + "select = 'none'\n", "", "proven 1.25x worse than usual.\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -55,7 +55,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 	r.writeSection("### `[[reserve]]`", "What several of them name is open to the plans of each. What none names is open to all.", &reservation{})
 	r.writeSection("### `[preset.NAME]`", "", &instrumentationPreset{})
 	r.writeParagraph("### `[template.NAME]`")
-	r.writeParagraph("A [template](../rules.md#share-settings-between-services) has the keys of [a plan](#a-plan), except for `" + strings.Join(keysOnlyForPlans, "`, `") + "`.")
+	r.writeParagraph("A [template](../rules.md#templates-share-settings-between-services) has the keys of [a plan](#a-plan), except for `" + strings.Join(keysOnlyForPlans, "`, `") + "`.")
 	for _, kind := range c.ExecutorKinds {
 		r.writeSection(fmt.Sprintf("### `[executor.NAME]` with `use = %q`", kind.Name), "", kind.NewDefaultOptions())
 		if kind.NewRollbackOptions != nil {

@@ -3,6 +3,7 @@ package configs
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/phrase"
@@ -69,15 +70,14 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 func oneOfKindsSchema(key string, kinds []rules.ComponentKind, common any) strict.JSONSchemaMap {
 	choices := make([]strict.JSONSchemaMap, 0, len(kinds))
 	for _, kind := range kinds {
-		own := strict.GenerateSchema(kind.NewDefaultOptions())
-		if common != nil {
-			own = strict.MergeSchemas(strict.GenerateSchema(common), own)
+		for _, name := range slices.Compact([]string{phrase.Kind(kind.Name), kind.Name}) {
+			own := strict.GenerateSchema(kind.NewDefaultOptions())
+			if common != nil {
+				own = strict.MergeSchemas(strict.GenerateSchema(common), own)
+			}
+			schemaProperties(own)[key] = strict.JSONSchemaMap{"const": name}
+			choices = append(choices, schemaWithRequiredKeys(own, key))
 		}
-		schemaProperties(own)[key] = strict.JSONSchemaMap{"const": kind.Name}
-		if current := phrase.Kind(kind.Name); current != kind.Name {
-			schemaProperties(own)[key] = strict.JSONSchemaMap{"enum": []string{current, kind.Name}}
-		}
-		choices = append(choices, schemaWithRequiredKeys(own, key))
 	}
 	return strict.JSONSchemaMap{"oneOf": choices}
 }

@@ -103,7 +103,7 @@ func TestOutageSharedWithReferenceServiceIsNoBreach(t *testing.T) {
 	if observations := result.ReferenceObservations; len(observations) != 1 || observations[0].Service != "search" || observations[0].NotComparedReason != "" || observations[0].IncreaseAboveNormal < 0.03 || observations[0].IncreaseAboveNormal > 0.05 || observations[0].UsualBadShare > 0.0015 || observations[0].TotalEvents != 20*400 {
 		t.Errorf("%+v", observations)
 	}
-	for _, want := range []string{"Not counted as a breach: other services got worse as well. Other services got worse in the same minutes: search by ", " points. This version is not blamed"} {
+	for _, want := range []string{"Not counted as a breach: other services got worse as well. Other services got worse in the same minutes: search by ", " points. That part doesn't count"} {
 		if !strings.Contains(result.Reason, want) {
 			t.Errorf("the reason lacks %q: %s", want, result.Reason)
 		}

@@ -97,6 +97,9 @@ func readExampleRuleSpec(t *testing.T, kind rules.ComponentKind) rules.RuleSpec 
 	if err := meta.PrimitiveDecode(file.Rule[0], options); err != nil {
 		t.Fatal(err)
 	}
+	if spec.Kind == phrase.Kind(kind.Name) { // as the loader of plans does
+		spec.Kind = kind.Name
+	}
 	if unknown := meta.Undecoded(); len(unknown) > 0 {
 		t.Fatalf("unknown keys %v", unknown)
 	}
@@ -225,7 +228,7 @@ func TestReferenceHasAllOptions(t *testing.T) {
 	}
 	for _, kind := range kinds.AllRuleKinds() {
 		t.Run(kind.Name, func(t *testing.T) {
-			_, section, _ := strings.Cut(string(reference), "#### `kind = \""+kind.Name+"\"`")
+			_, section, _ := strings.Cut(string(reference), "#### `kind = \""+phrase.Kind(kind.Name)+"\"`")
 			section, _, _ = strings.Cut(section, "\n#")
 			options := reflect.TypeOf(kind.NewDefaultOptions()).Elem()
 			for i := range options.NumField() {

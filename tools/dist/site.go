@@ -88,10 +88,11 @@ func buildSite(manual tree) (tree, error) {
 func arrangeSite(manual tree) (sources tree, unlisted []string, err error) {
 	sources = tree{}
 	for name, f := range manual {
-		if path.Ext(name) == ".md" && !slices.Contains(movedPages, name) {
-			sources[nameInSite(name)] = file{data: []byte(relink(manual, name, sources))}
-		} else if path.Ext(name) != ".md" {
-			sources[name] = f
+		if path.Ext(name) == ".md" {
+			f.data = []byte(relink(manual, name, sources))
+		}
+		if !slices.Contains(movedPages, name) {
+			sources[nameInSite(name)] = f
 		}
 	}
 	summary, listed := renderNavigation(manual[navigationPage])
@@ -110,10 +111,13 @@ func arrangeSite(manual tree) (sources tree, unlisted []string, err error) {
 	return sources, unlisted, err
 }
 
-// nameInSite makes a README the page of its folder.
+// nameInSite makes a README the page of its folder. Go's tools must not take the site's files for packages.
 func nameInSite(name string) string {
-	if path.Base(name) == "README.md" {
+	switch {
+	case path.Base(name) == "README.md":
 		return strings.TrimSuffix(name, "README.md") + "index.md"
+	case path.Ext(name) == ".go":
+		return name + ".txt"
 	}
 	return name
 }

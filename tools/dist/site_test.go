@@ -13,7 +13,8 @@ func TestSiteFollowsTheNavigation(t *testing.T) {
 		"CONTRIBUTING.md":      textFile("# Contributing"),
 		"docs/README.md":       textFile("# Manual\n## Start\n- [Kinds](kinds/README.md)\n  - [Up](kinds/up.md)\n"),
 		"docs/kinds/README.md": textFile("# X"),
-		"docs/kinds/up.md":     textFile("[back](README.md)"),
+		"docs/kinds/up.md":     textFile("[back](README.md) [source](up.go)"),
+		"docs/kinds/up.go":     textFile("package up"),
 		"docs/scripts/a.sh":    {},
 		"docs/plans.md":        textFile("moved"),
 	})
@@ -22,7 +23,8 @@ func TestSiteFollowsTheNavigation(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"index.md":              "[a](docs/kinds/index.md#x) [b](docs/scripts/index.md) [c](docs/kinds/index.md) [d](#top)",
-		"docs/kinds/up.md":      "[back](index.md)",
+		"docs/kinds/up.md":      "[back](index.md) [source](up.go.txt)",
+		"docs/kinds/up.go.txt":  "package up",
 		"docs/scripts/index.md": "(a.sh)",
 		"SUMMARY.md":            "# Start\n\n- [Kinds](docs/kinds/index.md)\n  - [Up](docs/kinds/up.md)\n",
 	} {

@@ -123,7 +123,7 @@ func TestPassedVersionIsRolledBackOnceDaysLater(t *testing.T) {
 				}
 				s.expectRefused("checkout", "", "", "--from 2 --to 1")
 				s.expectRefused("checkout", "2", "", "name both versions")
-				s.expectRefused("checkout", "2", "0", "can only go back to 1")
+				s.expectRefused("checkout", "2", "0", "can only be rolled back to 1")
 				s.expectRefused("checkout", "1", "0", "runs 2 by now")
 				s.expectTaken("ben", "checkout")
 				s.expectRefused("checkout", "2", "1", "already rolled back to 1")

@@ -65,7 +65,7 @@ func TestPeopleHearOfAReleaseOnce(t *testing.T) {
 			store: store{reach: withHooks}, voter: "ben", chats: 11,
 			pages: [][]string{{"nightly", "migrate", "asks about the rest"}, {"nightly", "migrate", "Secret db"}, {"is being rolled back"}},
 		},
-		"an irreversible part": {store: store{reach: byGit, changes: planChanges{"cron": cannotGoBack}}, pages: [][]string{{"cron would go back too", "stays live"}}, chats: 2},
+		"an irreversible part": {store: store{reach: byGit, changes: planChanges{"cron": cannotGoBack}}, pages: [][]string{{"cron would be rolled back too", "stays live"}}, chats: 2},
 		"another team's part": {
 			store: store{reach: byHelm, changes: planChanges{"cron": func(p *rules.Plan) { p.Owner = "other" }}}, pages: [][]string{{"with cron and worker"}}, chats: 9,
 		},

@@ -54,7 +54,7 @@ func TestCommandsDoTheSameOverHTTPAndNATS(t *testing.T) {
 		{"ci", "announce -s unplanned -v 1.0.0 --id other", 0, "No plan matches"},
 
 		{"ana", "rollback team/shop --reason late --from 1.0.0 --to 0.9.0", 1, "1.1.0"},
-		{"ana", "rollback team/shop --reason late --from 1.1.0 --to 0.1.0 --choose", 1, "can't go back to 0.1.0"},
+		{"ana", "rollback team/shop --reason late --from 1.1.0 --to 0.1.0 --choose", 1, "can't be rolled back to 0.1.0"},
 		{"ana", "rollback team/shop --reason late --with other", 1, "add --release"},
 		{"ana", "rollback team/shop --reason late --from 1.1.0 --to 1.0.0", 0, "1.0.0"},
 		{"ci", "wait team/shop --until-asked", 4, "Waiting for more people: it takes 2 votes"},

@@ -31,9 +31,9 @@ func completeExamples(t *testing.T, page, quickStart manual.Page) []manual.Block
 			addKeys(whole, added)
 			text, _ := toml.Marshal(whole)
 			block.Info, block.Text = kind, string(text)
-			if kind == "toml daemon" {
-				files[kind] = block.Text
-			}
+		}
+		if block.Info == "toml daemon" {
+			files[block.Info] = block.Text
 		}
 		blocks = append(blocks, block)
 	}

@@ -34,7 +34,7 @@ var floors = []struct {
 	{"a service's own signs", []string{"internal/judge/ownsigns/...", "internal/ownsigns"}},
 	{"kinds of rules", []string{"rules/..."}},
 	{"the judge", []string{"internal/judge/..."}},
-	{"evaluating", []string{"internal/evaluate", "internal/week/weekcache"}},
+	{"evaluating", []string{"internal/evaluate", "internal/week/weekcache", "internal/week/versioncache"}},
 	{"configuration", []string{"configs/..."}},
 	{"actions", []string{"actions/..."}},
 	// Commands and the loop both use the last ones, so they can't be below watcher/internal.
