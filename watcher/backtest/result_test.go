@@ -75,7 +75,7 @@ func TestGradesCompareBakewatchWithPeople(t *testing.T) {
 		"both roll back":                        {nil, "failing 0, a 20", Tally{Caught: 1}, "stopped 1 of the 1 that you rolled back, 18m sooner"},
 		"pages are counted":                     {nil, "failing 0, b 20", Tally{Caught: 1, Healthy: 1}, "1 page and 1 rollback."},
 		"people fix forward":                    {nil, "failing 0, b 20", Tally{Caught: 1, Healthy: 1}, "ended when you deployed b, after 20m."},
-		"the fix is too young to tell":          {nil, "failing 0, b 58", Tally{FalseAlarms: 1, Unclear: 1}, "would have blamed 1."},
+		"the fix is too young to tell":          {nil, "failing 0, b 58", Tally{FalseAlarms: 1, Unclear: 1}, "would have flagged 1."},
 		"a notice is no rollback":               {notifying, "failing 0, a 20", Tally{Caught: 1}, "rolled back 0 of the 1 that it caught"},
 		"only people do":                        {nil, "b 0, a 40", Tally{Missed: 1}, "You rolled it back after 40m."},
 		"only Bakewatch does":                   {nil, "failing 0", Tally{FalseAlarms: 1}, "would have blamed 1."},

@@ -67,7 +67,7 @@ func DescribeEntry(e watcher.Entry) string {
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
 		return e.Deployment.Version + ": " + string(e.Deployment.Step) + prefixNonEmpty(" ", e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
 	case e.NoteTopic == topic.StartFound && e.Text == "":
-		return "The metrics were checked for when the rollout began."
+		return "Bakewatch looked up the rollout's start in Prometheus."
 	}
 	return cmp.Or(e.Text, e.LiveMismatch.Text, prefixNonEmpty("Recorded: ", strings.ReplaceAll(string(e.NoteTopic), "-", " ")), string(e.Kind))
 }
@@ -141,7 +141,7 @@ func formatNotificationDelivery(d watcher.NotificationDelivery) string {
 		return fmt.Sprintf("%s (%s) couldn't deliver the notification about entry %d: %s", d.Channel, d.Audience, d.NotifiedEntrySeq, d.FailureReason)
 	}
 	if d.IsLeftOut {
-		return fmt.Sprintf("%s (%s) skipped the notification about entry %d, which is of a kind that it doesn't get.", d.Channel, d.Audience, d.NotifiedEntrySeq)
+		return fmt.Sprintf("%s (%s) got no notification about entry %d, because its settings filter that out.", d.Channel, d.Audience, d.NotifiedEntrySeq)
 	}
 	return fmt.Sprintf("%s (%s) delivered the notification about entry %d.", d.Channel, d.Audience, d.NotifiedEntrySeq)
 }

@@ -122,7 +122,7 @@ func (c *Case) listSignsOfBlame() (signs []string) {
 	if c.AreOldFine() && !c.Old.FailsRequests {
 		finding := "is fine in the same minutes"
 		if c.Old.AreGone && c.Control.Result == "" {
-			finding = "was fine while both versions served"
+			finding = "was fine until it was replaced"
 		}
 		signs = append(signs, fmt.Sprintf("%s %s: %s.", cmp.Or(c.Old.Name, "The old version"), finding, c.describe(c.Old.Level)))
 	}

@@ -159,7 +159,7 @@ func (p *Program) printTestMessageDelivery(t testMessageDelivery) error {
 		if k.CloseReceipt == "" {
 			out.printLine(greenStyle, "A %s was delivered too.", k.Receipt)
 		} else {
-			out.printLine(greenStyle, "The severity %s was delivered too, and closed again: %s", k.Kind, k.Receipt)
+			out.printLine(greenStyle, "The severity %s was delivered too (%s), and closed again.", k.Kind, k.Receipt)
 		}
 	}
 	return nil

@@ -32,6 +32,9 @@ func (c *ruleCheck) shareLimit(events countedEvents) (limit float64, isSet bool)
 // minEventsForUsualShare keeps the few requests of an idle service from looking like a habit.
 const minEventsForUsualShare = 1000
 
+// minStepsForUsualShare keeps one bad release from looking like a habit in a Prometheus that has just started.
+const minStepsForUsualShare = int(30 * time.Minute / historyStep)
+
 // checkUsualShare warns of a rule that healthy versions would break. It goes by most of the history, so that an outage
 // doesn't count.
 func (c *ruleCheck) checkUsualShare(events countedEvents, history []eprocess.Counts) {
@@ -62,7 +65,7 @@ func (c *ruleCheck) findUsualBreach(events countedEvents, history []eprocess.Cou
 	switch limit, isSet := c.shareLimit(events); {
 	case events.key == "errors" && isMostlyAbove(0.5):
 		return newFinding(LevelWarning, "errors-selector", events.key, "%s", usual).withHint("check that errors selects only failures"), true
-	case isSet && isMostlyAbove(limit):
+	case isSet && len(busy) >= minStepsForUsualShare && isMostlyAbove(limit):
 		return newFinding(LevelWarning, "limit-broken", "max", "%s, but the rule allows %s", usual, quantity.Format(limit, quantity.UnitRatio)).
 			withHint("raise max, or remove it to only compare"), true
 	}

@@ -7,6 +7,9 @@ import (
 	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
+// lastWords is for sentences that were reworded twice. It gives their middle form, which formerWords knows.
+var lastWords = strings.NewReplacer("was fine until it was replaced", "was fine while both versions served")
+
 // formerWords turns the body of a message into that of released versions, whose plan tests may quote it.
 var formerWords = strings.NewReplacer(
 	"It stays live unless more goes wrong", "Bakewatch keeps watching, and may roll back once this deployment is clearly the cause",
@@ -106,5 +109,6 @@ func (m sentMessage) hadText(text string) bool {
 	if m.Question != nil {
 		whole += "\n" + m.Title + "\n" + strings.Join(m.Question.Details, "\n")
 	}
-	return phrase.Quotes(whole, text) || phrase.Quotes(inFormerWords(whole), text)
+	last := lastWords.Replace(whole)
+	return phrase.Quotes(whole, text) || phrase.Quotes(last, text) || phrase.Quotes(inFormerWords(last), text)
 }

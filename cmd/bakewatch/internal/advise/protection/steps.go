@@ -64,6 +64,9 @@ func (f facts) listSteps() []step {
 func (f facts) newTargetStep() step {
 	const noLabel = "The metrics have no version label. Announce with --previous VERSION, which people must confirm, or "
 	text := "Let a good version pass first. If none is baking, run"
+	if hasVersionLabel(f.Plan) {
+		text = "Wait until Prometheus has 5m of a healthy version. Or let one pass its bake, with"
+	}
 	switch isFirst := f.Deployment.PreviousVersion == ""; {
 	case isFirst && f.lacksVersionNames():
 		return step{"live", noLabel + "add a command that prints the live version to [executor." + f.findAction().ExecutorName + "]", `live = ["./live.sh"]`}
