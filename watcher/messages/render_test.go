@@ -66,10 +66,10 @@ func TestJoinedQuestionPagesOnlyTeamsWithoutAChat(t *testing.T) {
 	plan, asked := newQuestion()
 	expectPart(t, told(journalOf(plan, asked)...), "[page chat] urgent", "4% fail. Roll back to 2.3.9?")
 	asked.JoinedQuestion = &watcher.JoinedQuestionRef{QuestionSeq: 7}
-	expectPart(t, told(journalOf(plan, asked)...), "[chat]", "question 7 of the same release")
+	expectPart(t, told(journalOf(plan, asked)...), "[chat]", "approval request 7 of the same release")
 	asked.Ruling.Evaluations = []rules.Evaluation{{RuleName: "errors", Attribution: rules.BreachAttribution{SharedOutage: &rules.SharedOutage{}}}}
 	plan.NotificationChannels.ChatChannels = nil
-	expectPart(t, told(journalOf(plan, asked)...), "[page chat] urgent production: ", "Each has its own plan", "question 7 about the same outage")
+	expectPart(t, told(journalOf(plan, asked)...), "[page chat] urgent production: ", "Each has its own plan", "approval request 7 about the same outage")
 }
 
 func TestOneProblemPagesOnce(t *testing.T) {
