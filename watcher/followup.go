@@ -66,7 +66,7 @@ func newFollowUpNote(l Lane, in LaneInput) (Entry, bool) {
 	e := Entry{Kind: EntryNoted, NotedEndedWatchSeq: last.WatchSeq, Offer: &RollbackOffer{WatchSeq: last.WatchSeq, From: last.Version}}
 	switch {
 	case matter == followup.Trouble && end != "":
-		e.NoteTopic, e.Text = NoteTopicTroubleOver, "The regression has ended. "+end
+		e.NoteTopic, e.Text = NoteTopicTroubleOver, "The trouble has ended. "+end
 		if l.Ledger.isSuspect(last.Version) {
 			e.Recovery = last.Recovery.UnlessWorse(last.IsWorse)
 		}

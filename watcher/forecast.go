@@ -57,7 +57,7 @@ func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling, at time.
 	switch {
 	case isOverdue && !e.IsLull:
 		now.ExpectedAt = time.Time{}
-		e.Text = strings.TrimSpace("Bakewatch hasn't rolled back as announced, and the regression continues. " + attention.DescribeForecast(now, at))
+		e.Text = strings.TrimSpace("Bakewatch hasn't rolled back as announced, and the trouble goes on. " + attention.DescribeForecast(now, at))
 	case !wasTimeKnown, isTimeKnown, e.IsLull && w.wasForecastRevoked: // trouble that dies away seems to end several times
 		return e, true
 	case e.IsRollbackOff:

@@ -67,7 +67,7 @@ func (l Lane) newEntryOnAgreement(in LaneInput) Entry {
 		case now.Power >= rules.PowerAsk && now.IsCoveredBy(*w.Ruling):
 			decided.Ruling.Release = now.Release
 		case now.Power == rules.PowerAuto: // only a round can decide that
-			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicQuestionUnanswered, Text: "The approval request is closed, because the release has changed."}
+			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicQuestionUnanswered, Text: "The question is closed, because the release has changed."}
 		default:
 			return Entry{Kind: EntryRulingChanged, Ruling: &now}
 		}

@@ -49,7 +49,7 @@ func (l Lane) newSignNote(in LaneInput) (Entry, bool) {
 		case e.Verdict == rules.VerdictInconclusive && !w.wasColdStartNoted:
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicColdStart, Text: e.Summarize()}, true
 		case e.Verdict == rules.VerdictNoData && !slices.Contains(w.rulesNotedWithoutData, e.RuleName) && w.shouldHaveData(evaluations, e.EvaluatedInstant):
-			text := fmt.Sprintf("Rule %q can't judge %s. %s", phrase.Rule(w.Plan, e.RuleName), w.Deployment.Version, e.Reason)
+			text := fmt.Sprintf("Rule %q can't judge %s. %s", e.RuleName, w.Deployment.Version, e.Reason)
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicCannotJudge, Text: text, Evaluations: EvaluationsWithoutQueries(evaluations[i : i+1])}, true
 		}
 	}

@@ -37,7 +37,7 @@ func controlMayBeCold(c *Case) *Limit {
 
 // DescribeControl returns sentences with both figures.
 func DescribeControl(c course.Control, of picture.OwnCounter) string {
-	verdict := map[control.Result]string{control.Fine: "is fine", control.AsBad: "has the regression too", control.Worse: "does worse"}[c.Result]
+	verdict := map[control.Result]string{control.Fine: "is fine", control.AsBad: "has the trouble too", control.Worse: "does worse"}[c.Result]
 	return fmt.Sprintf("The control, one instance of %s, %s: %s. The new version in the same minutes: %s.",
 		c.Run.Version, verdict, describeLevel(c.Measure, of, c.Edge, c.Level), formatMean(c.Measure, c.New.Mean()))
 }

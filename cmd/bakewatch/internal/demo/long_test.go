@@ -72,7 +72,7 @@ func TestControlTellsALateBugFromAnOutage(t *testing.T) {
 	t.Parallel()
 	_, story := runDemoExpectingSuccess(t, demo.Config{ShowsControls: true})
 	expectInOrder(t, story, "A sale begins", "of 1.1.0, is fine", "The watch of 1.2.0 ends: it was rolled back.",
-		"The database has an outage", "of 1.1.0, has the regression too", "The control is stopped.", "The outage ends.", "1.3.0 stays live")
+		"The database has an outage", "of 1.1.0, has the trouble too", "The control is stopped.", "The outage ends.", "1.3.0 stays live")
 }
 
 func TestVoteDecidesOutcome(t *testing.T) {

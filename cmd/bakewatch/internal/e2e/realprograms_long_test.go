@@ -95,7 +95,7 @@ func (f *realFleet) expectTryToFindReleases() {
 		f.Fatalf("try: exit %d", code)
 	}
 	page := strings.Join(readTestFileLines(f.T, f.Dir, "tried/bakewatch-report.html"), "\n")
-	for _, want := range []string{"golang-good 1.1.0", "express-good restart-", "would have blamed none"} {
+	for _, want := range []string{"golang-good 1.1.0", "express-good restart-", "would have flagged none"} {
 		if !strings.Contains(page, want) {
 			f.Errorf("the report of try lacks %q", want)
 		}
