@@ -78,7 +78,7 @@ func TestGradesCompareBakewatchWithPeople(t *testing.T) {
 		"the fix is too young to tell":          {nil, "failing 0, b 58", Tally{FalseAlarms: 1, Unclear: 1}, "would have flagged 1."},
 		"a notice is no rollback":               {notifying, "failing 0, a 20", Tally{Caught: 1}, "rolled back 0 of the 1 that it caught"},
 		"only people do":                        {nil, "b 0, a 40", Tally{Missed: 1}, "You rolled it back after 40m."},
-		"only Bakewatch does":                   {nil, "failing 0", Tally{FalseAlarms: 1}, "would have blamed 1."},
+		"only Bakewatch does":                   {nil, "failing 0", Tally{FalseAlarms: 1}, "would have flagged 1."},
 		"people do after the period":            {nil, "failing 0, a 90", Tally{Caught: 1}, "after 1h30m"},
 		"a slow start is no gap":                {nil, "late 0", Tally{Healthy: 1}, "healthy (passed)"},
 		"a gap is never healthy":                {nil, "patchy 0", Tally{Unclear: 1}, "errors has no data"},
