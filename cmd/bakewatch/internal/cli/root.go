@@ -63,7 +63,7 @@ func NewRootCommand(p *Program) *cobra.Command {
 		newNotifyCommandWithSubcommands(p), newDeadCommandWithSubcommands(p), newBackupCommand(p), newRestoreCommand(p))
 	root.AddCommand(newTestPlansCommand(p), newReportEvidenceCommand(p), newAskReadyCommand(p), newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
 	root.AddCommand(newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p), newPassCommand(p),
-		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
+		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newWrongCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
 	root.AddCommand(newVersionCommand(p), newManCommand(p))
 	root.InitDefaultCompletionCmd()
 	setUpHelp(root)

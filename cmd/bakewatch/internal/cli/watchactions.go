@@ -30,9 +30,8 @@ your vote to keep would end it.`,
 
 func newReportFalseAlarmCommand(p *Program) *cobra.Command {
 	cmd := p.setUpWatchActionCommand(&cobra.Command{
-		Use:     "false-alarm ID --reason WHY",
-		Aliases: []string{"wrong"},
-		Short:   "Report a false alarm, so that the version can be deployed again",
+		Use:   "false-alarm ID --reason WHY",
+		Short: "Report a false alarm, so that the version can be deployed again",
 		Long: `Report that an ended watch was a false alarm. Its version is no longer quarantined, its metrics count
 as normal, and "bakewatch rules" counts it against the rule. Its former name, wrong, still works.`,
 		Example: `  bakewatch false-alarm 17 --reason "the load balancer was at fault"`,
@@ -40,6 +39,13 @@ as normal, and "bakewatch rules" counts it against the rule. Its former name, wr
 		p.newTerminalPrinter().printLine(noStyle, "After you have deployed it again: %s", announceAgainCommandLine(w))
 	}})
 	_ = cmd.MarkFlagRequired("reason")
+	return cmd
+}
+
+// newWrongCommand is false-alarm under its former name. Unlike an alias, it keeps that name in its usage.
+func newWrongCommand(p *Program) *cobra.Command {
+	cmd := newReportFalseAlarmCommand(p)
+	cmd.Use, cmd.Hidden = "wrong ID --reason WHY", true
 	return cmd
 }
 
