@@ -1,6 +1,7 @@
 package course
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -53,7 +54,7 @@ func (t *Turnover) FindReplacement(since time.Time) (r Replacement) {
 	if len(starts) == 0 {
 		return r
 	}
-	slices.SortFunc(starts, func(a, b Change) int { return a.SeenAt.Compare(b.SeenAt) })
+	slices.SortFunc(starts, func(a, b Change) int { return cmp.Or(a.SeenAt.Compare(b.SeenAt), a.BeganAt.Compare(b.BeganAt)) })
 	r.New, r.LastAt = len(starts), starts[len(starts)-1].SeenAt
 	r.Change = starts[0]
 	if r.Old > 0 { // an earlier one may only not have had its turn yet
