@@ -41,7 +41,9 @@ func hasOutlivedRollout(l Lane, seen *course.Turnover, label course.Presence) bo
 	w := l.OpenWatch
 	since := later(findEarliestStart(l), w.eventTime().Add(-maxLookBack))
 	r := seen.FindReplacement(later(since, label.SeenAt.Add(MaxLabelDelay)))
-	if !r.NewOnesServe || w.eventTime().Sub(r.LastAt) > maxLateness {
+	// Until the metrics are past the event, an earlier restart may only precede the real rollout.
+	mayLackRollout := r.LastAt.Before(w.eventTime()) && seen.At.Sub(w.eventTime()) < timeToSeePromptRollout
+	if !r.NewOnesServe || w.eventTime().Sub(r.LastAt) > maxLateness || mayLackRollout {
 		return false
 	}
 	previous := w.Deployment.PreviousVersion

@@ -300,9 +300,9 @@ func testPrometheusOutageRollsNothingBack(t *testing.T) {
 	s.waitForEntry(watcher.EntryWatchOpened, "")
 	s.prometheusServer.stopAndWait()
 	s.waitForEntry(watcher.EntryNoted, watcher.NoteTopicMetricsLost)
-	if !strings.Contains(s.daemonOutput.String(), string(watcher.NoteTopicMetricsLost)) {
-		t.Error("there was no notification")
-	}
+	testkit.ExpectWithin(t, testkit.Patience, "people are notified", func() bool {
+		return strings.Contains(s.daemonOutput.String(), string(watcher.NoteTopicMetricsLost))
+	})
 	s.prometheusServer.start()
 	s.waitForEntry(watcher.EntryNoted, watcher.NoteTopicMetricsBack)
 	s.expectOutcome("by-exec", "1.1.0", watcher.OutcomePassed)

@@ -120,6 +120,10 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 			waitsForInstances,
 			"advance 48m\nannounce 1.2 by=eve service=shop step=started\nadvance 14m\nexpect no rollback",
 		},
+		"a restart shortly before the first release": {
+			append(replacedAt(0), process{"cart", "0.9", longAgo, -3, nil}, process{"cart", "0.9", -3, 0.25, nil}, process{"cart", "2.0", 0.25, never, nil}),
+			"", "announce 2.0 by=eve service=cart\nadvance 12m\nexpect no message \"stays at\"",
+		},
 		"a restart with the last release's label is no deployment": {
 			relabelled(0, "1.0", "1.0"), waitsForInstances, "advance 25m\nexpect outcome open\nexpect no message \"stays at\"",
 		},
