@@ -23,7 +23,7 @@ var (
 	// outcomeLabels hold a word or a status.
 	outcomeLabels = []string{
 		"result", "outcome", "status", "state", "code", "status_code", "response_code", "http_status", "http_status_code", "http_response_status_code",
-		"grpc_code", "grpc_status", "rpc_grpc_status_code", "rpc_response_status_code", "type", "event",
+		"grpc_code", "grpc_status", "rpc_grpc_status_code", "rpc_response_status_code", "rpc_status_code", "type", "event",
 	}
 	levelLabels   = []string{"level", "severity", "log_level"}
 	successLabels = []string{"success", "ok"}

@@ -15,7 +15,7 @@ var (
 	methodLabels    = []string{"method", "http_method", "http_request_method"}
 	actionLabels    = []string{"action", "grpc_method", "rpc_method"}
 	exceptionLabels = picture.ExceptionLabels()
-	rpcCodeLabels   = []string{"grpc_code", "grpc_response_status", "grpc_status", "rpc_grpc_status_code", "rpc_response_status_code"}
+	rpcCodeLabels   = []string{"grpc_code", "grpc_response_status", "grpc_status", "rpc_grpc_status_code", "rpc_response_status_code", "rpc_status_code"}
 	codeLabels      = []string{"code", "http_response_status_code", "http_status_code", "response_code", "status", "status_code"}
 	statusLabels    = slices.Concat(exceptionLabels, rpcCodeLabels, codeLabels)
 )
