@@ -148,9 +148,12 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 			t.Error("a good version paged")
 		}
 	case watcher.OutcomeRolledBack:
-		told = waitFor("pager", watcher.EntryRollbackDecided)
+		told = waitFor("chat", watcher.EntryRollbackDecided) // it doesn't page if an approval request just has
 		waitFor("chat", watcher.EntryRollbackVerification)
 		waitFor("chat", watcher.EntryWatchClosed)
+		if len(f.messagesTo("pager", s.Name)) == 0 {
+			t.Error("a rollback paged no one")
+		}
 	case watcher.OutcomeBreachedButLeftLive:
 		told = waitFor("chat", watcher.EntryRulingChanged)
 		if waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s.Name)) > 0 {
