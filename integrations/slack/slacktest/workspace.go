@@ -26,6 +26,7 @@ type FakeWorkspace struct {
 	blocksJSONPerMessage   []string // the current blocks of each message, as JSON
 	ephemeralMessages      []string
 	latestSocketConnection *websocket.Conn
+	unacknowledged         []string // envelopes
 	sharedFiles            chan File
 }
 
@@ -88,10 +89,27 @@ func (s *FakeWorkspace) serveSocketMode(w http.ResponseWriter, r *http.Request) 
 	_ = conn.Write(r.Context(), websocket.MessageText, []byte(`{"type":"hello"}`))
 	s.mu.Lock()
 	s.latestSocketConnection = conn
-	s.mu.Unlock()
-	for err == nil {
-		_, _, err = conn.Read(r.Context())
+	for _, envelope := range s.unacknowledged {
+		_ = conn.Write(r.Context(), websocket.MessageText, []byte(envelope))
 	}
+	s.mu.Unlock()
+	for {
+		_, reply, err := conn.Read(r.Context())
+		if err != nil {
+			return
+		}
+		s.mu.Lock()
+		s.unacknowledged = slices.DeleteFunc(s.unacknowledged, func(envelope string) bool { return readEnvelopeID(envelope) == readEnvelopeID(string(reply)) })
+		s.mu.Unlock()
+	}
+}
+
+func readEnvelopeID(message string) string {
+	var envelope struct {
+		ID string `json:"envelope_id"`
+	}
+	_ = json.Unmarshal([]byte(message), &envelope) // other messages have no ID
+	return envelope.ID
 }
 
 // BlocksJSONLinePerMessage returns the current blocks of all messages as JSON, one message per line.
@@ -139,11 +157,19 @@ func (s *FakeWorkspace) HasAppConnected() bool {
 	return s.latestSocketConnection != nil
 }
 
-// SendEnvelope sends an envelope over Socket Mode. It returns false if no app is connected.
+// SendEnvelope sends an envelope over Socket Mode. It returns false if no app has connected.
+// An envelope that the app doesn't acknowledge is sent again over its next connection.
 func (s *FakeWorkspace) SendEnvelope(ctx context.Context, envelope string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.latestSocketConnection != nil && s.latestSocketConnection.Write(ctx, websocket.MessageText, []byte(envelope)) == nil
+	if s.latestSocketConnection == nil {
+		return false
+	}
+	if readEnvelopeID(envelope) != "" {
+		s.unacknowledged = append(s.unacknowledged, envelope)
+	}
+	_ = s.latestSocketConnection.Write(ctx, websocket.MessageText, []byte(envelope)) // the app may be reconnecting
+	return true
 }
 
 func (s *FakeWorkspace) listBlocksJSONPerMessage() []string {
