@@ -68,6 +68,15 @@ func TestWhatAKillLeavesIsToldFromDamage(t *testing.T) {
 			}
 			s.stop()
 		}},
+		"staged settings with their checksum": {false, func(s *keptStore) {
+			old, err := os.ReadFile(s.path(journalSetup))
+			s.must(err)
+			s.takeFrom(later, journalSetup)
+			s.must(os.Rename(s.path(journalSetup), s.path(journalSetup+".new")))
+			s.must(os.WriteFile(s.path(journalSetup), old, 0o600))
+			s.backdate(journalSetup)
+			s.takeFrom(later, journalSum)
+		}},
 		"unfinished purge": {false, func(s *keptStore) { s.must(os.Rename(s.path("DEPLOYMENTS/msgs"), s.path("DEPLOYMENTS/__new_msgs__"))) }},
 		"empty block that a starting server replaces": {false, func(s *keptStore) {
 			s.must(os.WriteFile(filepath.Join(s.dir, "starting"), nil, 0o600))

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	startingFile = "starting"
+	startingFile       = "starting"
+	stagedSettingsFile = "meta.inf.new"
 	// pageSize divides that of every machine. A kill ends a write only between two pages.
 	pageSize = 4096
 )
@@ -52,8 +53,18 @@ func (m *mender) dropUnfinishedRecord(stream string, number int) {
 	}
 }
 
-// finishSettings adds the checksum, which the server writes after the settings. A bad disk doesn't make a file newer.
+// commitStagedSettings does the last step of the server, which writes new settings beside the old, then their checksum, and then renames them.
+func (m *mender) commitStagedSettings(folder, name string) {
+	staged := m.read(folder + "/" + stagedSettingsFile)
+	if len(staged) > 0 && hex.EncodeToString(checksumOf(staged, name)) == string(m.read(folder+"/meta.sum")) && m.err == nil {
+		dir := filepath.Join(m.dir, streamsFolder, folder)
+		m.err = os.Rename(filepath.Join(dir, stagedSettingsFile), filepath.Join(dir, "meta.inf"))
+	}
+}
+
+// finishSettings also adds the checksum, which the server of earlier releases wrote after the settings. A bad disk doesn't make a file newer.
 func (m *mender) finishSettings(folder, name string) {
+	m.commitStagedSettings(folder, name)
 	written, err := fs.Stat(m.files, folder+"/meta.inf")
 	if err != nil {
 		return
