@@ -44,6 +44,9 @@ func TestBrowserFindsEveryPageAccessible(t *testing.T) {
 		}
 		b.expectAccessiblePage(axe, links[i])
 		links = append(links, evaluateInBrowser[[]string](b, "[...document.links].filter((a) => a.host === location.host).map((a) => a.origin + a.pathname)")...)
+		if pattern == "GET /watches/{watch}" { // no link leads there, because the demo's plans have no pass_by
+			links = append(links, links[i]+"/pass")
+		}
 	}
 	for _, pattern := range dashboard.PagePatterns() {
 		if countsByPattern[pattern] == 0 {
