@@ -118,7 +118,8 @@ func (s *syncTest) goBack(order release.Order, texts ...string) {
 	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Minute)
 	defer cancel()
 	x := s.executorWith(order)
-	said := fmt.Sprint(x.Rollback(ctx, "key"), x.FindLeftovers(ctx), x.RollbackNotes(ctx))
+	err, left := x.Rollback(ctx, "key"), x.FindLeftovers(ctx)
+	said := fmt.Sprintf("%v {%s %t} %v", err, left.Text, left.NeedPeople, x.RollbackNotes(ctx))
 	for _, text := range append(texts, "Auto-sync of") {
 		if !strings.Contains(said, text) || strings.Contains(said, "hunter") {
 			s.Fatalf("got %s\nwant %q", said, text)
