@@ -295,6 +295,7 @@ func testOnlyLabels(s *syncTest) {
 }
 
 func testOnlyLabelsInSet(s *syncTest) {
+	s.copies = &memoryStore{} // as in the daemon, because the set's controller can drop the hold's annotation
 	s.app.JoinSet()
 	s.release("1.0", helmPassword)
 	s.release("2.0", helmPassword)
