@@ -30,7 +30,8 @@ func StartSetController(t *testing.T, cluster Cluster, kubeconfig string) {
 		"argocd --namespace argocd --metrics-addr 127.0.0.1:7001 --probe-addr 127.0.0.1:7002 --webhook-addr 127.0.0.1:7003 --enable-scm-providers=false")
 }
 
-// JoinSet hands the Application to an ApplicationSet that has only the settings which a hold needs.
+// JoinSet hands the Application to an ApplicationSet with the settings that Bakewatch asks for.
+// Without /spec/ignoreDifferences, its controller races a dry run, and people may be asked about labels.
 func (a *Application) JoinSet() {
 	a.t.Helper()
 	a.cluster.Apply(a.t, "argocd", fmt.Sprintf(`
@@ -39,7 +40,7 @@ kind: ApplicationSet
 metadata: {name: %s}
 spec:
   generators: [list: {elements: [name: %[1]s]}]
-  ignoreApplicationDifferences: [jsonPointers: [/spec/syncPolicy]]
+  ignoreApplicationDifferences: [jsonPointers: [/spec/syncPolicy, /spec/ignoreDifferences]]
   preservedFields: {annotations: [bakewatch.dev/hold]}
   template: {metadata: {name: "{{name}}"}, spec: %s}`, a.name, a.Kubectl("get", "--output=jsonpath={.spec}")))
 	a.Await("{.metadata.ownerReferences}", "ApplicationSet")
