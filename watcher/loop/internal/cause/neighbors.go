@@ -26,7 +26,9 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 	for i := range b.Neighbors {
 		n := &b.Neighbors[i]
 		n.HasBadRelease = n.HasBadRelease || s.cameWithRelease(*n, b.Release.Minute)
-		n.IsWatched, n.IsGoingBack = s.isWatched(n.Name), s.isGoingBack(*n, b.Release.Minute)
+		n.IsWatched = s.isWatched(n.Name)
+		// If Prometheus didn't answer for other services, this one may be the only witness of an outage.
+		n.IsGoingBack = q.hasRead(n.Name) && s.isGoingBack(*n, b.Release.Minute)
 	}
 	b.Neighbors = append(b.Neighbors, f.recallRuled(b, q, s)...)
 
