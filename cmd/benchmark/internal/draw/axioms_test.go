@@ -49,7 +49,7 @@ func checkWithoutVersions(t *testing.T, r Release) {
 func checkWithTroubleElsewhere(t *testing.T, r Release) {
 	w, d := newWorld(r), newDice(r.seed, "elsewhere")
 	other, from := drawTrouble(d, anySymptom), w.rollout.firstWorkAt
-	if other.symptom == r.fault.symptom {
+	if (other.symptom == slow) == (r.fault.symptom == slow) { // between services, failing and being down are one symptom
 		from -= d.seconds(2*likeOnset, 20*minute)
 	}
 	w.notef("elsewhere from %s", duration(from))
