@@ -98,12 +98,13 @@ func (r Ruling) DecidingEvaluation() rules.Evaluation {
 
 // MayYetActAlone reports whether a later ruling could roll back without votes, for this breach or another. Until that is
 // ruled out, no message may promise that the version stays live. It needs the input's plan, deployment, target and time.
+// With WatchEndsAt, a calendar that ends before that rules nothing out.
 func (r Ruling) MayYetActAlone(c RulingInput) bool {
 	if r.ExpectedAutoRollback.IsPossible {
 		return true
 	}
 	isBarred := slices.ContainsFunc(slices.Concat(r.PowerLimits, findSafetyPowerLimits(c)), func(l PowerLimit) bool {
-		return l.IsSafetyGuard && l.MaxPower <= rules.PowerAsk && l.persistence() <= untilLifted
+		return l.IsSafetyGuard && l.MaxPower <= rules.PowerAsk && l.persistence() <= untilLifted && !c.liftsInTime(l)
 	})
 	if isBarred || r.PersonRollbackRequest != nil {
 		return false

@@ -23,6 +23,15 @@ func (c RulingInput) listCalendarChanges() (changes []time.Time) {
 	return changes
 }
 
+// liftsInTime reports whether the limit is that of calendars which allow a rollback again before the watch ends.
+func (c RulingInput) liftsInTime(l PowerLimit) bool {
+	if l.Name != calendarPowerLimitName || c.WatchEndsAt.IsZero() {
+		return false
+	}
+	end := findEndOfLimit(c, rules.PowerAsk)
+	return !end.IsZero() && end.Before(c.WatchEndsAt)
+}
+
 // addEndsOfCalendars tells people how long each calendar's limit lasts.
 func (r *Ruling) addEndsOfCalendars(c RulingInput) {
 	for i, limit := range r.PowerLimits {

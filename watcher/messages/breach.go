@@ -94,7 +94,7 @@ func describeCourse(w *watcher.Watch, now time.Time) string {
 const unlessWorse = " unless more goes wrong"
 
 func findOutlook(w *watcher.Watch, now time.Time) attention.Outlook {
-	return attention.FindOutlook(w.Ruling, authority.RulingInput{Plan: *w.Plan, Deployment: w.Deployment, RollbackTarget: w.RollbackTarget, Now: now})
+	return attention.FindOutlook(w.Ruling, authority.RulingInput{Plan: *w.Plan, Deployment: w.Deployment, RollbackTarget: w.RollbackTarget, Now: now, WatchEndsAt: w.BakeEndsAt()})
 }
 
 // describeNextStep says what happens if the reader of a note does nothing.

@@ -322,5 +322,5 @@ func (s WatchStatus) findOutlook() attention.Outlook {
 		return attention.Never
 	}
 	r := s.RulingOrEmpty()
-	return attention.FindOutlook(&r, authority.RulingInput{Plan: *s.Plan, Deployment: *s.Deployment, RollbackTarget: r.RollbackTarget, Now: s.Now})
+	return attention.FindOutlook(&r, authority.RulingInput{Plan: *s.Plan, Deployment: *s.Deployment, RollbackTarget: r.RollbackTarget, Now: s.Now, WatchEndsAt: s.BakeEndsAt})
 }
