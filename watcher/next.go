@@ -18,6 +18,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 	if l.SuspendedReason != "" {
 		return Entry{}, false
 	}
+	in.SeenVersions = listTellingVersions(l, in)
 	for _, try := range transitions {
 		if e, ok := try(l, in); ok {
 			return l.completeEntry(e, in), true
@@ -93,6 +94,7 @@ var whatFollows = []transition{
 	Lane.newRollbackDelayNote,
 	newWorseNote,
 	newStartNote,
+	newChangedLabelNote,
 	newPassWithdrawnNote,
 	newGivenUpEntry,
 	Lane.newFailedRolloutEndEntry,

@@ -35,6 +35,8 @@ type watchStart struct {
 	// holdsBake says that the tool's word isn't enough to begin the bake, and isFinished that it has given that.
 	holdsBake, isFinished bool
 	constant              string
+	givenUp               *givenUpLabel // nil: there is no constant, or an earlier watch has found it
+	hasOwnLabel           bool          // the metrics have shown the version under one
 	// rowsBeforeReading are those that the metrics have added to since the watch opened.
 	rowsBeforeReading []history.Row
 	text              string // of the last note that still holds
@@ -97,8 +99,10 @@ func newNoteAboutStart(name NoteTopic, s history.Start, text string) Entry {
 }
 
 // mayMoveStart is false once people have been told of a breach: its evidence must stay.
-func mayMoveStart(w *Watch) bool {
-	return w.start.announcedAt.IsZero() && w.Ruling.DecidingRuleName == "" && !w.hasOpenOrPausedQuestion() && w.KeptByVoteAt.IsZero()
+func mayMoveStart(w *Watch) bool { return w.start.announcedAt.IsZero() && !wasBreachTold(w) }
+
+func wasBreachTold(w *Watch) bool {
+	return w.Ruling.DecidingRuleName != "" || w.hasOpenOrPausedQuestion() || !w.KeptByVoteAt.IsZero()
 }
 
 // isAnnouncedLate trusts instances without a label only once the metrics are past the event. Until then, they may lack its real rollout.
@@ -226,9 +230,16 @@ func applyStart(l *Lane, e Entry) {
 	}
 	w, s := *l.OpenWatch, *e.Start
 	l.OpenWatch = &w
-	l.Ledger.Habits = l.Ledger.Habits.After(w.start.arrival, s)
+	habits := l.Ledger.Habits
+	l.Ledger.Habits = habits.After(w.start.arrival, s)
 	if s.Constant != "" {
-		applyConstantLabel(l, s.Constant)
+		applyConstantLabel(l, s.Constant, habits.Constant)
+		return
+	}
+	hasArrivedByLabel := s.Arrival == history.Arrived && s.KnownBy == history.Label
+	w.start.hasOwnLabel = w.start.hasOwnLabel || hasArrivedByLabel || s.EndsConstant
+	if s.EndsConstant {
+		applyChangedLabel(l)
 		return
 	}
 	if s.Arrival != "" {

@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -47,7 +48,7 @@ func (f *Follower) MatchIfDue(h *lanes.State, now time.Time) time.Time {
 	if doAllRulesFindSeries(s) && !w.MayVersionMatchChange(now) && isPreviousKnown {
 		return *next // the usual deployment costs no query
 	}
-	source, ok := servicehealth.NewVersionSource(*w.Plan, h.ID.Environment)
+	source, ok := f.findVersionSource(h, now)
 	*next = evaluate.Never
 	if !ok {
 		return *next
@@ -60,6 +61,17 @@ func (f *Follower) MatchIfDue(h *lanes.State, now time.Time) time.Time {
 	}
 	f.dueMatches[b] = append(f.dueMatches[b], versionMatch{lane: h, evaluator: s, source: source, retryAt: now.Add(max(s.Interval, min(age/10, time.Minute)))})
 	return *next
+}
+
+// findVersionSource takes the label from the service's plan while the watch's own has lost it for a constant that may still change.
+func (f *Follower) findVersionSource(h *lanes.State, now time.Time) (servicehealth.VersionSource, bool) {
+	w := h.OpenWatch
+	plan := w.Plan
+	hasLostLabel := h.Ledger.Habits.Constant != "" && !plan.SeriesSelection.TellsVersionsApart()
+	if hasLostLabel && w.MayVersionMatchChange(now) {
+		plan = cmp.Or(f.PlanForDeployment(w.Deployment), plan)
+	}
+	return servicehealth.NewVersionSource(*plan, h.ID.Environment)
 }
 
 func (f *Follower) startVersionMatches(now time.Time) {

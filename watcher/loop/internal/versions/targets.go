@@ -20,7 +20,7 @@ const maxTargetSearches = 2
 // maxSearchDoublings makes a search that the server refuses for good come about every four minutes.
 const maxSearchDoublings = 3
 
-// targetSearch is the last search for a lane's watch. It is repeated if the version gets another name.
+// targetSearch is the last search for a lane's watch. It is repeated if the version gets another name, or loses or regains its label.
 type targetSearch struct {
 	watchSeq       uint64
 	version, label string
@@ -28,6 +28,7 @@ type targetSearch struct {
 	hasFailed      bool      // the last one that ended
 	start          time.Time // if it moves back, the version before had less time than was read
 	isReading      bool      // how earlier versions served last
+	hasLabel       bool
 	refusals       int       // in a row
 }
 
@@ -44,10 +45,10 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 		return
 	}
 	this := targetSearch{watchSeq: w.Seq, version: w.Deployment.Version, label: w.CurrentlyJudgedDeployment().Version, retryAt: evaluate.Never}
-	this.start = w.Deployment.OccurredAt
+	this.start, this.hasLabel = w.Deployment.OccurredAt, w.Plan.SeriesSelection.TellsVersionsApart()
 	last := f.searches.Of(h)
 	isSame := last.watchSeq == this.watchSeq && last.version == this.version && last.label == this.label && !this.start.Before(last.start)
-	if isSame && now.Before(last.retryAt) {
+	if isSame && last.hasLabel == this.hasLabel && now.Before(last.retryAt) {
 		return
 	}
 	before := *last

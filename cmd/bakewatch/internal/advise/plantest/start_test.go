@@ -129,3 +129,30 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 		},
 	})
 }
+
+func TestALabelThatChangesWasNoConstant(t *testing.T) {
+	// Bakewatch knows no version of cart. It restarts, and its first release comes some minutes after its event.
+	cart := func(restart, release float64, label string, mishaps ...mishap) []process {
+		return append(replacedAt(0), process{"cart", "0.9", longAgo, restart, nil}, process{"cart", "0.9", restart, release, nil}, process{"cart", label, release, never, mishaps})
+	}
+	const (
+		edition  = "edition = '2027'\n"
+		announce = "announce 2.0 by=eve service=cart\n"
+		goesBack = "\nexpect rollback 0.9\nexpect no message \"It stays live\""
+	)
+	runTimelines(t, map[string]timeline{
+		"broken":                        {cart(-3, 2, "2.0", failingBy(0.3)), edition, announce + "advance 6m" + goesBack},
+		"broken, without the edition":   {cart(-3, 2, "2.0", failingBy(0.3)), "", announce + "advance 6m" + goesBack},
+		"broken, and much later":        {cart(-10, 9, "2.0", failingBy(0.3)), edition, announce + "advance 13m" + goesBack},
+		"above a written limit":         {cart(-3, 2, "2.0", failingBy(0.08)), edition + "merge_rules = true\n[[rule]]\nkind = 'error-rate'\nmax = '2%'\n", announce + "advance 8m" + goesBack},
+		"the restart follows the event": {cart(1, 5, "2.0", failingBy(0.3)), edition, announce + "advance 9m" + goesBack},
+		"in another spelling":           {cart(-3, 2, "v2.0", failingBy(0.3)), edition, announce + "advance 6m" + goesBack},
+		"under another name": {
+			cart(-3, 2, "1.0", failingBy(0.3)), edition, "announce 4f9c2ab by=eve service=cart\nadvance 7m\nexpect ruling ask\nexpect no rollback",
+		},
+		"healthy: its bake begins when it comes": {
+			cart(-3, 6, "2.0"), edition,
+			announce + "advance 14m\nexpect message \"has changed after all\" to=chat\nexpect outcome open\nadvance 6m\nexpect outcome passed\nexpect pages 0",
+		},
+	})
+}
