@@ -42,7 +42,7 @@ func checkOrderedTarget(l Lane, order PersonRequest, d rules.Deployment, own aut
 // judgeChoice returns the version as a target, or sentences that say why no one may choose it.
 func judgeChoice(l Ledger, d rules.Deployment, version string) (chosen authority.RollbackTarget, refusal string) {
 	if d.Strategy == rules.StrategyFeatureToggle {
-		return chosen, "A flag only goes back to off."
+		return chosen, "A flag can only be rolled back to off."
 	}
 	versions := l.withOldWatchesRecorded().listEarlierVersions(d)
 	var offered []string
@@ -80,7 +80,7 @@ func findChosenTarget(l Lane, in LaneInput) (chosen authority.RollbackTarget, er
 // That must drop no one else's vote, and only a person who could keep the version may put off a rollback by silence.
 func checkMayChangeTarget(w *Watch, person string) error {
 	q := w.Question
-	asked := fmt.Sprintf("question %d asks whether to go back to %s", q.QuestionSeq, w.Ruling.RollbackTarget.Version)
+	asked := fmt.Sprintf("approval request %d is for a rollback to %s", q.QuestionSeq, w.Ruling.RollbackTarget.Version)
 	others := slices.DeleteFunc(slices.Clone(q.Votes), func(v authority.Vote) bool { return v.Person == person || !q.IsPersonAsked(v.Person) })
 	switch {
 	case !q.IsPersonAsked(person):

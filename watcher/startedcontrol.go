@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/control/permit"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 )
@@ -37,7 +38,7 @@ func newControlIntent(l Lane, rule string, now time.Time) Entry {
 	w := l.OpenWatch
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
 	run := control.Run{Key: idempotencyKey(l.ID, w, fmt.Sprint("control ", len(w.Controls))), Version: w.RollbackTarget.Version, StartedAt: now}
-	reason := fmt.Sprintf("Rule %q sees a regression.", rule)
+	reason := fmt.Sprintf("Rule %q sees a regression.", phrase.Rule(w.Plan, rule))
 	duty := controlduty.Duty{Run: run, WatchSeq: w.Seq, Rollback: rollback, Notify: w.Plan.NotificationChannels}
 	duty.Subject = actions.RollbackSubject{
 		Service: l.ID.Service, Environment: l.ID.Environment, DeploymentStrategy: string(w.Deployment.Strategy), Slot: w.Deployment.Slot,

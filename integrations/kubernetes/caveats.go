@@ -35,7 +35,7 @@ func (x *executor) RollbackCaveats(ctx context.Context) (caveats []string) {
 func (x *executor) listConfigMapCaveats(ctx context.Context, w workload.Workload) (caveats []string) {
 	rights := []right{{verb: "watch", resource: configMapResource}, {verb: "create", resource: configMapResource}, {verb: "patch", resource: configMapResource}}
 	if err := x.checkRights(ctx, rights); err != nil {
-		caveats = append(caveats, fmt.Sprintf("Pruned or edited ConfigMaps may not go back: %v.", err))
+		caveats = append(caveats, fmt.Sprintf("Pruned or edited ConfigMaps may not be restored: %v.", err))
 	}
 	present, _ := getConfigMaps(ctx, x.Client, w)
 	if names := undo.ListTooLarge(present); names != nil {
@@ -75,7 +75,7 @@ func (x *executor) checkConfigMaps(ctx context.Context, w workload.Workload, tar
 	if err != nil || len(missing) == 0 {
 		return "", err
 	}
-	caveat = fmt.Sprintf("there is no copy of the ConfigMap %s, so it can't go back if a release prunes or edits it", joinNames(missing))
+	caveat = fmt.Sprintf("there is no copy of the ConfigMap %s, so it can't be restored if a release prunes or edits it", joinNames(missing))
 	present, _ := getConfigMaps(ctx, x.Client, w)
 	tooLarge := undo.ListTooLarge(present)
 	isCopyDue := slices.ContainsFunc(missing, func(name string) bool { return !slices.Contains(tooLarge, name) })

@@ -109,7 +109,7 @@ func (x *executor) findObstacle(ctx context.Context, w workload.Workload, live *
 	case live.Immutable, x.with.RestoreConfigMaps:
 		return edits.FindObstacleInPlace(ctx, x.Client, w, live)
 	case x.with.Through != "":
-		return "the sync didn't go back as a whole"
+		return "the sync wasn't rolled back as a whole"
 	}
 	return lacksRestoreText
 }

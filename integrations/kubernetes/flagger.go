@@ -98,7 +98,7 @@ func (c canaryRollback) takeStep(ctx context.Context, key string) error {
 	if progress == nil && live == c.subject.TargetVersion {
 		return nil
 	}
-	waiting := c.newProgressError(c.Target, cmp.Or(progress, errors.New("going back")).Error())
+	waiting := c.newProgressError(c.Target, cmp.Or(progress, errors.New("rolling back")).Error())
 	switch {
 	case c.isOfRestart():
 		return cmp.Or(c.undoRestart(ctx), waiting)

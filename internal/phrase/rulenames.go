@@ -38,6 +38,14 @@ func RuleAmong(evaluations []rules.Evaluation, name string) string {
 	return Kind(name)
 }
 
+// RuleAmongNames is Rule for where only the names of the rules are known.
+func RuleAmongNames(names []string, name string) string {
+	if slices.Contains(names, Throughput) {
+		return name
+	}
+	return Kind(name)
+}
+
 // Rules is Rule for several names.
 func Rules(plan *rules.Plan, names []string) (shown []string) {
 	for _, name := range names {

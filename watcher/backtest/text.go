@@ -112,7 +112,7 @@ func (r Result) DescribeResponse() string {
 // Explain returns what would have happened when and why, where data is missing, and what people did.
 func (r Result) Explain() (lines []string) {
 	for _, ruling := range r.Rulings {
-		what := fmt.Sprintf("%s, by %s. %s", ruling.Power, ruling.Rule, strings.Join(ruling.Reasons, " "))
+		what := fmt.Sprintf("%s, by %s. %s", ruling.Power, phrase.Rule(r.plan, ruling.Rule), strings.Join(ruling.Reasons, " "))
 		if ruling.Rule == "" {
 			what = "no rule is breached any more."
 		}
@@ -123,7 +123,7 @@ func (r Result) Explain() (lines []string) {
 	}
 	if r.Grade == GradeMissed && r.Watch != nil {
 		for _, e := range r.Watch.Evaluations {
-			lines = append(lines, fmt.Sprintf("%s at the end: %s", e.RuleName, e.Reason))
+			lines = append(lines, fmt.Sprintf("%s at the end: %s", phrase.Rule(r.plan, e.RuleName), e.Reason))
 		}
 	}
 	if d := r.deployment; r.Grade == GradeFalseAlarm && d.isFromRestarts && d.MarkedBad == nil {
@@ -184,8 +184,12 @@ func DeploymentSections(results []Result) (sections []Section) {
 // SummarySections has the rules, the alternative and the notes, if there are any.
 func (r Report) SummarySections() []Section {
 	describeRules := func(all []RuleTally) (lines []string) {
+		var names []string
 		for _, t := range all {
-			lines = append(lines, t.Name+": "+t.Describe())
+			names = append(names, t.Name)
+		}
+		for _, t := range all {
+			lines = append(lines, phrase.RuleAmongNames(names, t.Name)+": "+t.Describe())
 		}
 		return lines
 	}

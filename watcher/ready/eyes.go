@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -37,12 +38,12 @@ func (r release) checkData() finding {
 	var names []string
 	for _, e := range r.Metrics.Evaluations {
 		if e.Verdict == rules.VerdictNoData {
-			findings = append(findings, newNotMet("Rule %s: %s", e.RuleName, e.Reason))
+			findings = append(findings, newNotMet("Rule %s: %s", phrase.Rule(&r.Plan, e.RuleName), e.Reason))
 		}
 		if e.Verdict == rules.VerdictBlind {
 			findings = append(findings, newUnknown("%s", e.Reason))
 		}
-		names = append(names, e.RuleName)
+		names = append(names, phrase.Rule(&r.Plan, e.RuleName))
 	}
 	switch worst := joinWorstFindings(findings); {
 	case worst.state == rules.ConditionNotMet:
@@ -63,7 +64,7 @@ func (r release) checkHealth() finding {
 	isAnyHealthy, isWorse := false, r.Metrics.IsWorseThanEarlier
 	for _, e := range r.Metrics.Evaluations {
 		if e.Verdict == rules.VerdictBreached {
-			breaches = append(breaches, newNotMet("Rule %s is already breached: %s", e.RuleName, e.Reason))
+			breaches = append(breaches, newNotMet("Rule %s is already breached: %s", phrase.Rule(&r.Plan, e.RuleName), e.Reason))
 		}
 		isAnyHealthy = isAnyHealthy || e.Verdict == rules.VerdictHealthy
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -94,7 +95,7 @@ func (r *Release) writePlot(m *MarkdownWriter, zone *time.Location) {
 	if !hasValues {
 		return
 	}
-	m.WriteLine("\n## Plot\n\n%s\n\n```text", fmt.Sprintf("What rule %q measured%s.", r.rule, prefixIfAny(": ", r.curve.Title)))
+	m.WriteLine("\n## Plot\n\n%s\n\n```text", fmt.Sprintf("What rule %q measured%s.", phrase.Kind(r.rule), prefixIfAny(": ", r.curve.Title)))
 	top := quantity.Format(p.top, quantity.Unit(r.curve.Unit))
 	writeLine := func(label, line string) {
 		m.WriteString(strings.TrimRight(fmt.Sprintf("%*s %s", len([]rune(top)), label, line), " ") + "\n")

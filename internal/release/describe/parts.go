@@ -45,7 +45,7 @@ func Standing(p release.Part) string {
 	case release.Live:
 		return "runs " + cmp.Or(p.Live, p.From, "the new version")
 	case release.RollingBack:
-		return "is going back to " + target
+		return "is being rolled back to " + target
 	case release.Verifying:
 		return "is back on " + target + ", and is being checked"
 	case release.RolledBack:

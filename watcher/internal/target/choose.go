@@ -66,7 +66,7 @@ func skip(skipped []Version, t authority.RollbackTarget) authority.RollbackTarge
 		needsPerson := v.Barred == "" && v.LiveFor > longLife && t.Alternative == ""
 		if needsPerson {
 			t.Alternative = v.Name
-			t.DoubtReason = join(fmt.Sprintf("Going back to %s would undo %s, which was live for %s.", t.Version, v.Name, rules.Duration(v.LiveFor.Round(time.Minute))), t.DoubtReason)
+			t.DoubtReason = join(fmt.Sprintf("Rolling back to %s would undo %s, which was live for %s.", t.Version, v.Name, rules.Duration(v.LiveFor.Round(time.Minute))), t.DoubtReason)
 		}
 		if i < maxNamedSkips || needsPerson {
 			remarks = append(remarks, "The rollback skips "+v.Name+". "+cmp.Or(v.Barred, v.Against))

@@ -91,10 +91,15 @@ func (p *Program) printRuleRecords(records []record.RuleTrackRecord, args []stri
 		out.printLine(faintStyle, "The journal has no deployments yet. To announce one: bakewatch announce --service SERVICE --version VERSION")
 		return nil
 	}
+	names := map[string][]string{}
+	for _, r := range records {
+		names[r.Service] = append(names[r.Service], r.RuleName)
+	}
 	rows := make([]tableRow, len(records))
 	for i, r := range records {
+		name := phrase.RuleAmongNames(names[r.Service], r.RuleName)
 		rows[i] = tableRow{style: styleForPowerProposal(r.PowerProposal.Direction), cells: []string{
-			r.Environment + "/" + r.Service, r.RuleName, r.DescribeMode(), fmt.Sprint(r.WatchCount), fmt.Sprint(r.BreachedWatchCount), r.BreachCountsByPowerIfEnforced.String(), fmt.Sprint(r.RollbackCount),
+			r.Environment + "/" + r.Service, name, r.DescribeMode(), fmt.Sprint(r.WatchCount), fmt.Sprint(r.BreachedWatchCount), r.BreachCountsByPowerIfEnforced.String(), fmt.Sprint(r.RollbackCount),
 			fmt.Sprint(r.AgreedBreachCount), fmt.Sprint(r.DisagreedBreachCount), r.AgreedBreachShare.String(), formatMedianDetectionTime(r), r.DescribeProposal(),
 		}}
 	}

@@ -129,7 +129,7 @@ func (p *planner) revertChart(ctx context.Context) (Change, error) {
 	case before.names(p.from) && !deployed.names(p.from): // a newer chart has followed
 		return Change{}, p.head.refuse()
 	case isAppVersion && !before.names(p.to):
-		return p.setVersion(ctx, nil, fmt.Sprintf("the chart changed more than once since %s, and only its appVersion goes back", p.To))
+		return p.setVersion(ctx, nil, fmt.Sprintf("the chart changed more than once since %s, and only its appVersion is rolled back", p.To))
 	}
 	why := fmt.Sprintf("took the chart from %.80q to %.80q", before.version.Text, deployed.version.Text)
 	if !before.names(p.to) {

@@ -131,7 +131,7 @@ func (p *planner) takeVersionBack(ctx context.Context) (Change, error) {
 		}
 		reason = fmt.Sprintf("more than the version changed, but %v", err)
 	case p.from.configuration != "" && (past == nil || !maps.Equal(past.settings, p.head.settings)):
-		reason = "the configuration changed too, and only the version goes back"
+		reason = "the configuration changed too, and only the version is rolled back"
 	case before != nil && before.problem != nil && !errors.Is(before.problem, ErrNotFound) && target == nil:
 		reason = fmt.Sprintf("commit %.8s may have changed more than the version", p.log[parent-1])
 	}
@@ -163,7 +163,7 @@ func (p *planner) revertConfiguration(ctx context.Context) (Change, error) {
 	}
 	why := "changed the configuration"
 	if _, older := p.search(ctx, parent, func(s *state) bool { return !runsSame(s, before) }); older != nil && older.names(p.to) && p.to.configuration == "" {
-		why = "is the last of several that changed the configuration, so more may have to go back"
+		why = "is the last of several that changed the configuration, so more may have to be reverted"
 	}
 	if runsSame(before, p.head) {
 		return Change{}, nil
@@ -202,7 +202,7 @@ func (p *planner) revertRevision(ctx context.Context) (Change, error) {
 		return Change{}, nil
 	}
 	if p.isRevert(ctx, commits[0]) {
-		return Change{}, fmt.Errorf("commit %.8s is itself a revert: go back to %.8s yourself", p.log[commits[0]], target.commit)
+		return Change{}, fmt.Errorf("commit %.8s is itself a revert: roll back to %.8s yourself", p.log[commits[0]], target.commit)
 	}
 	return p.revert(ctx, commits, "was deployed", func(s *state) bool { return s.version.Text == target.version.Text })
 }

@@ -29,7 +29,7 @@ type targetSearch struct {
 	start          time.Time // if it moves back, the version before had less time than was read
 	isReading      bool      // how earlier versions served last
 	hasLabel       bool
-	refusals       int       // in a row
+	refusals       int // in a row
 }
 
 func (f *Follower) recordLiveVersion(lane rules.LaneID, version string, at time.Time) {

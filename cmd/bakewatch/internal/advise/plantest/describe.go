@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
@@ -15,8 +16,9 @@ func (r *testRun) describeState(withMessageTexts bool) (lines []string) {
 		return []string{"No version was announced."}
 	}
 	lines = append(lines, fmt.Sprintf("After %s (%s), the outcome is %s and the ruling is %s.", rules.Duration(now.Sub(r.start)), now.Format(time.RFC3339), w.outcome, w.ruling.Power))
-	for _, e := range r.latestEvaluations(r.currentLane) {
-		lines = append(lines, fmt.Sprintf("Rule %q is %s: %s", e.RuleName, e.Verdict, e.Reason))
+	evaluations := r.latestEvaluations(r.currentLane)
+	for _, e := range evaluations {
+		lines = append(lines, fmt.Sprintf("Rule %q is %s: %s", phrase.RuleAmong(evaluations, e.RuleName), e.Verdict, e.Reason))
 		for _, line := range messages.ListReasoning(e.Reasoning) {
 			lines = append(lines, "  "+line.String())
 		}

@@ -89,12 +89,14 @@ var (
 	percentileLimit = regexp.MustCompile(`Your p[\d.]+ limit allows`)
 	staysLive       = regexp.MustCompile(`, \S+ stays live unless more goes wrong`)
 	lateOnset       = regexp.MustCompile(`It began (\S+) after the deployment, so an unrelated outage may be the cause`)
+	wouldUndo       = regexp.MustCompile(`Rolling back to (\S+) would undo`)
 	wentBack        = regexp.MustCompile(`People rolled (\S+) back to an older`)
 )
 
 func inFormerWords(text string) string {
 	text = staysLive.ReplaceAllString(text, ", Bakewatch rolls back only if it finds clearer evidence")
 	text = lateOnset.ReplaceAllString(text, "It began after $1 without trouble, as an outage elsewhere would")
+	text = wouldUndo.ReplaceAllString(text, "Going back to $1 would undo")
 	text = wentBack.ReplaceAllString(text, "People went back from $1 to an older")
 	return percentileLimit.ReplaceAllString(formerWords.Replace(text), "Limit:")
 }
