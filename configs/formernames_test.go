@@ -3,6 +3,7 @@ package configs_test
 import (
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -90,5 +91,19 @@ func TestAnOwnRuleKeepsTheNameThroughput(t *testing.T) {
 	p := loadOnePlan(t, minimalDaemonTOML+executorAndGroupTOML, planWithPresetTOML+rollbackTOML+own+"authority = [{ rules = ['throughput'], decide = 'auto' }]\n")
 	if spec, _ := p.FindRule("throughput"); spec.Kind != "query" || p.Authorities[0].RuleNames[0] != "throughput" {
 		t.Errorf("the rule is of the kind %q, and the authority is for %q", spec.Kind, p.Authorities[0].RuleNames)
+	}
+}
+
+func TestAProblemNamesAKeyAsTheFileDoes(t *testing.T) {
+	for written, text := range map[string]string{
+		"later_looks":      "later_looks = 3\n",
+		"later_looks[0]":   "later_looks = [true]\n",
+		"follow_up_checks": "follow_up_checks = 3\n",
+		"silence":          "[[authority]]\ndecide = 'auto'\nsilence = 'keep'\n",
+	} {
+		_, problems := loadPlans(t, minimalDaemonTOML, map[string]string{"a.toml": planWithPresetTOML + text})
+		if !slices.ContainsFunc(problems, func(p configs.Problem) bool { return strings.HasPrefix(p.Message, written+" ") }) {
+			t.Errorf("no problem begins with %s: %v", written, problems)
+		}
 	}
 }

@@ -147,8 +147,8 @@ func TestRollbackBudgets(t *testing.T) {
 		t.Fatalf("%+v, %v", d, problems)
 	}
 	for text, problem := range map[string]string{
-		"lane = '2'":       `:6:8: budget: per_service: "2" is neither a budget such as "2 in 24h" nor "none"`,
-		"lane = '0 in 1h'": `budget: per_service: "0 in 1h" is neither a budget`,
+		"lane = '2'":       `:6:8: budget: lane: "2" is neither a budget such as "2 in 24h" nor "none"`,
+		"lane = '0 in 1h'": `budget: lane: "0 in 1h" is neither a budget`,
 		"all = '2 in 0s'":  `budget: all: "2 in 0s" is neither a budget`,
 		"all = 2":          "budget: all must be a string, not an integer",
 		"rollbacks = 3":    `unknown key "rollbacks"`,

@@ -50,5 +50,18 @@ func (t Table) RenameKey(former, current string) {
 	t.valuesByKey[current] = value
 	if place := t.positionTree.childPosition(former); place != nil {
 		t.positionTree.childrenByKey[current] = place
+		place.formerKey, place.currentKey = former, current
 	}
+}
+
+// spellKeyAsWritten makes a problem at a dotted key use the file's own name for it, so that people find it there.
+func (t Table) spellKeyAsWritten(key, message string) string {
+	parts := strings.Split(key, ".")
+	for i := range parts {
+		place := t.positionOf(strings.Join(parts[:i+1], "."))
+		if place.currentKey == parts[i] {
+			message = strings.Replace(message, place.currentKey, place.formerKey, 1)
+		}
+	}
+	return message
 }

@@ -23,6 +23,8 @@ type sourcePositionTree struct {
 	keySpan, valueSpan byteRange
 	childrenByKey      map[string]*sourcePositionTree
 	listItemPositions  []*sourcePositionTree
+	// formerKey is how the file spells a key that has been given its currentKey.
+	formerKey, currentKey string
 }
 
 func (n *sourcePositionTree) childPosition(key string) *sourcePositionTree {

@@ -183,7 +183,7 @@ func (t Table) addProblem(key string, p Problem) {
 	if t.file.hasMaxProblems() {
 		return
 	}
-	p.SectionName = t.sectionName
+	p.SectionName, p.Message = t.sectionName, t.spellKeyAsWritten(key, p.Message)
 	first, _, _ := strings.Cut(key, ".")
 	if from := t.defaultOrigins[first]; from != "" {
 		p.Message += " (from " + from + ")"
