@@ -150,6 +150,10 @@ func TestALabelThatChangesWasNoConstant(t *testing.T) {
 		"under another name": {
 			cart(-3, 2, "1.0", failingBy(0.3)), edition, "announce 4f9c2ab by=eve service=cart\nadvance 7m\nexpect ruling ask\nexpect no rollback",
 		},
+		"a real constant stays beside a passing stranger": {
+			append(relabelled(0, "0.1.0", "0.1.0"), runs("debug", 4, 6, mishap{from: longAgo, until: never, isIdle: true})), edition,
+			"advance 14m\nexpect outcome passed\nexpect pages 0\nexpect no message \"after all\"",
+		},
 		"healthy: its bake begins when it comes": {
 			cart(-3, 6, "2.0"), edition,
 			announce + "advance 14m\nexpect message \"has changed after all\" to=chat\nexpect outcome open\nadvance 6m\nexpect outcome passed\nexpect pages 0",
