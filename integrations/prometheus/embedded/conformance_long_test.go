@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/prometheus/common/promslog"
 	"github.com/prometheus/common/route"
@@ -19,7 +20,7 @@ import (
 
 // newOriginalPrometheusAPI returns the API of a real Prometheus with the same store and engine.
 func newOriginalPrometheusAPI(s *Server) http.Handler {
-	api := v1.NewAPI(s.promQLEngine, s.timeSeriesDB, nil, nil, nil,
+	api := v1.NewAPI(s.promQLEngine, s.timeSeriesDB, nil, nil,
 		func(context.Context) v1.ScrapePoolsRetriever { return nil },
 		func(context.Context) v1.TargetRetriever { return nil },
 		func(context.Context) v1.AlertmanagerRetriever { return nil },
@@ -27,8 +28,8 @@ func newOriginalPrometheusAPI(s *Server) http.Handler {
 		func(f http.HandlerFunc) http.HandlerFunc { return f },
 		nil, "", false, false, 0, promslog.NewNopLogger(),
 		func(context.Context) v1.RulesRetriever { return nil },
-		0, 0, 0, false, nil, nil, nil, nil, nil, nil, nil, nil, false, nil, false, false, false, false, 0,
-		false, false, nil, nil, v1.OpenAPIOptions{}, parser.NewParser(parser.Options{}))
+		0, 0, 0, false, nil, nil, nil, nil, nil, nil, nil, nil, false, nil, false, false, false, 0,
+		false, false, nil, nil, v1.OpenAPIOptions{}, parser.NewParser(parser.Options{}), false, time.Minute)
 	router := route.New().WithPrefix("/prometheus/api/v1")
 	api.Register(router)
 	return router
