@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
@@ -170,7 +171,8 @@ func TestEventsLabelsAndDiscoveriesAreSafeInAnyOrder(t *testing.T) {
 				if w.IsUnannounced && w.RollbackDecision != nil || !rules.IsValidName(d.Version) {
 					r.Fatalf("%q is judged, or rolled back without votes", d.Version)
 				}
-				if d.Version == d.PreviousVersion && w.RollbackResult == nil && d.Version != w.Deployment.Version && w.Deployment.Version != w.Deployment.PreviousVersion {
+				isRedeployed := versionname.IsSameDeployment(w.Deployment.Version, w.Deployment.PreviousVersion) // also as a short and a long commit
+				if d.Version == d.PreviousVersion && w.RollbackResult == nil && d.Version != w.Deployment.Version && !isRedeployed {
 					r.Fatalf("%s has the label of %s", w.Deployment.Version, w.Deployment.PreviousVersion)
 				}
 			},
