@@ -33,7 +33,7 @@ func startPrometheus3(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
 	engine := promql.NewEngine(promql.EngineOpts{
 		MaxSamples: 50_000_000, Timeout: time.Minute, EnableAtModifier: true, EnableNegativeOffset: true, NoStepSubqueryIntervalFn: func(int64) int64 { return 60_000 },
 	})
-	api := v1.NewAPI(engine, db, nil, nil, nil,
+	api := v1.NewAPI(engine, db, nil, nil,
 		func(context.Context) v1.ScrapePoolsRetriever { return nil },
 		func(context.Context) v1.TargetRetriever { return nil },
 		func(context.Context) v1.AlertmanagerRetriever { return nil },
@@ -41,8 +41,8 @@ func startPrometheus3(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
 		func(f http.HandlerFunc) http.HandlerFunc { return f },
 		nil, "", false, false, 0, promslog.NewNopLogger(),
 		func(context.Context) v1.RulesRetriever { return nil },
-		0, 0, 0, false, nil, nil, nil, nil, nil, nil, nil, nil, false, nil, false, false, false, false, 0,
-		false, false, nil, nil, v1.OpenAPIOptions{}, parser.NewParser(parser.Options{}))
+		0, 0, 0, false, nil, nil, nil, nil, nil, nil, nil, nil, false, nil, false, false, false, 0,
+		false, false, nil, nil, v1.OpenAPIOptions{}, parser.NewParser(parser.Options{}), false, time.Minute)
 	router := route.New().WithPrefix("/api/v1")
 	api.Register(router)
 	server := httptest.NewServer(router)
