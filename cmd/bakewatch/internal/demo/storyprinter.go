@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -138,7 +139,7 @@ func (s *storyPrinter) printRulingReasonsAndCause(r *authority.Ruling) {
 
 func (s *storyPrinter) printEvaluations(evaluations []rules.Evaluation) {
 	for _, e := range evaluations {
-		s.printDetails(e.RuleName + ": " + rules.FirstSentenceWithoutPeriod(e.Reason) + ".")
+		s.printDetails(phrase.Kind(e.RuleName) + ": " + rules.FirstSentenceWithoutPeriod(e.Reason) + ".")
 	}
 }
 
