@@ -63,6 +63,9 @@ STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
 SLOWEST    = ./cmd/bakewatch/internal/e2e ./integrations/nats
 # The demo judges how fast its shop answers, and other tests would slow that down.
 ALONE      = ./cmd/bakewatch/internal/demo/
+# So does this test of e2e. Its programs keep more than one core busy.
+ALONE_TEST = ^TestThirdPartyProgramsGoBackOnlyForMistakes$$
+REAL_PATH  = $(KUBERNETES)/bin:$$PATH:$(GITEA)/bin:$(THIRDPARTY)/bin
 # Its tests read dist/, which other long tests move. So they have targets of their own.
 ON_NODE    = ./cmd/internal/realnode/
 TEST_NODE  = PATH="$(NODE_TOOLS)/bin:$(KUBERNETES)/bin:$$PATH" $(GO_LONG) -count 1 -v $(ON_NODE)
@@ -158,7 +161,8 @@ test-simulated: ## Run the long tests on a simulated clock
 
 # They mostly wait, so more of them run at once than there are cores.
 test-real: test-tools ## Run the long tests in real time: faults, kills, clusters, a browser
-	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin:$(THIRDPARTY)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE) $(ON_NODE),$(LONG))
+	@PATH="$(REAL_PATH)" $(TEST_LONG) -skip '$(ALONE_TEST)' -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE) $(ON_NODE),$(LONG))
+	@PATH="$(REAL_PATH)" $(GO_LONG) -run '$(ALONE_TEST)' -parallel 5 ./cmd/bakewatch/internal/e2e
 	@$(TEST_LONG) $(ALONE)
 
 test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race, test-node and vuln
