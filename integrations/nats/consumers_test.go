@@ -248,11 +248,12 @@ func TestStoppedConsumerLosesNoEvents(t *testing.T) {
 		publishEvent(t, conn, fmt.Sprintf("deployments.s%d", i%5), fmt.Append(nil, i), nil)
 	}
 	var recorder eventRecorder
+	var handled atomic.Int64 // handlers run at once, so the recorder's length can skip a number
 	several := make(chan struct{})
 	stop := runLoopUntilTestEnds(t, func(ctx context.Context) error {
 		return conn.NewEventConsumer(fastRetryConsumerConfig).Run(ctx, func(_ context.Context, in nats.ReceivedMessage) error {
 			recorder.add(string(in.Data))
-			if len(recorder.copyEvents()) == 10 {
+			if handled.Add(1) == 10 {
 				close(several)
 			}
 			return nil
