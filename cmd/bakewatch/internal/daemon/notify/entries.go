@@ -237,14 +237,18 @@ func notificationChannelsOfWatch(now *settings.Snapshot, history []watcher.Entry
 // withCurrentChannels adds those of the lane's plan of today, if the config file has lost one that the watch began with.
 func withCurrentChannels(of rules.NotificationChannels, now *settings.Snapshot, lane rules.LaneID) rules.NotificationChannels {
 	isGone := func(name string) bool { return now.Notifiers[name] == nil }
+	lostPager, lostChat := slices.ContainsFunc(of.PagingChannels, isGone), slices.ContainsFunc(of.ChatChannels, isGone)
+	if !lostPager && !lostChat { // this runs for every entry, and there may be thousands of plans
+		return of
+	}
 	for _, plan := range now.PlansInForce {
 		if plan.Service != lane.Service || !plan.CoversEnvironment(lane.Environment) {
 			continue
 		}
-		if slices.ContainsFunc(of.PagingChannels, isGone) {
+		if lostPager {
 			of.PagingChannels = slices.Concat(of.PagingChannels, plan.NotificationChannels.PagingChannels)
 		}
-		if slices.ContainsFunc(of.ChatChannels, isGone) {
+		if lostChat {
 			of.ChatChannels = slices.Concat(of.ChatChannels, plan.NotificationChannels.ChatChannels)
 		}
 	}
