@@ -100,6 +100,9 @@ func watchDeployments(t *testing.T, sampler rules.Sampler) (queriesByTemplate ma
 // fewPattern finds queries that choose among the series of the tests.
 var fewPattern = regexp.MustCompile(`topk\D*\d\b`)
 
+// A difference of sums, such as the rejected requests, is about 1e-15 where it should be 0. So rounding has a floor.
+const relativeRounding, absoluteRounding = 1e-9, 1e-12
+
 // describeDifference returns "" if the results are equal, apart from rounding and the label that Thanos adds.
 // Of series with the same value, topk may choose any. VictoriaMetrics leaves out NaN. An estimate only needs
 // all the wanted series.
@@ -126,7 +129,7 @@ func describeDifference(q rules.Query, got, want rules.QueryResult, isEstimate b
 	isEqual := got.Err == nil && want.Err == nil && (isEstimate || len(have) == len(wanted))
 	for labels, w := range wanted {
 		h, exists := have[labels]
-		isEqual = isEqual && exists && (isEstimate || h == w || math.Abs(h-w) <= 1e-9*math.Abs(w))
+		isEqual = isEqual && exists && (isEstimate || h == w || math.Abs(h-w) <= max(relativeRounding*math.Abs(w), absoluteRounding))
 	}
 	if isEqual {
 		return ""
