@@ -16,7 +16,7 @@ import (
 const Release = "0.6.0"
 
 // IsReleased is true only in the commit of Release. Unlike a Git tag, it reaches every clone.
-const IsReleased = false
+const IsReleased = true
 
 // Unidentified is the version of a development build that doesn't know its commit.
 const Unidentified = Release + "-dev"
