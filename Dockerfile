@@ -1,7 +1,7 @@
 # Go's image is pinned by its version, and the last stage's by digest. To see a digest: docker buildx imagetools inspect IMAGE:TAG
 
 # The build can't see Git. Pass --build-arg VERSION="$(make -s version)" --build-arg REVISION="$(git rev-parse HEAD)".
-ARG VERSION=0.6.0-dev
+ARG VERSION=0.7.0-dev
 ARG REVISION=unknown
 
 # The binaries are static, so the last stage needs no C library, shell or package manager.

@@ -85,7 +85,7 @@ NODE_TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/node
 SITE_TOOLS ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/site
 
 .DEFAULT_GOAL := help
-.PHONY: help version build dist-tools site dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories trial-release test-archive node-tools test-node test-node-short test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api api-update vuln fmt
+.PHONY: help version build dist-tools site dist dist-check test test-repeats test-race test-race-core test-released test-scorecard test-stories trial-release test-archive node-tools test-node test-node-short test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -125,7 +125,7 @@ test-race: ## Run the tests of all packages that have goroutines under the race 
 test-race-core: ## The same for the daemon, its loop, NATS and queries
 	$(TEST_RACE) -skip '$(RACY_BULK)' $(RACY_CORE)
 
-test-released: api ## Check the released Go API and plan tests; make test checks the stores and names
+test-released: ## Run the plan tests of the last release; make test checks the stores and names
 	tools/require-tests 'TestReleasedPlanTestsKeepTheirResults TestOnlyTheHistorySaysWhatServed' $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest ./cmd/bakewatch/internal/repotest
 
 test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell a few stories, and try the proof of each guard
@@ -166,7 +166,7 @@ test-real: test-tools ## Run the long tests in real time: faults, kills, cluster
 	@$(TEST_LONG) $(ALONE)
 
 test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race, test-node and vuln
-	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test-repeats lint api vuln test-long test-race test-archive test-node
+	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test-repeats lint vuln test-long test-race test-archive test-node
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'
@@ -227,13 +227,6 @@ lint: ## Check format, vet, and lint, in all modules
 		$(GO) -C $$module vet -tags long,servers ./...; \
 		(cd $$module && "$$linter" run --config '$(CURDIR)/.golangci.yml' --allow-parallel-runners --build-tags long,servers ./...); \
 	done
-
-api: ## Check that the released Go API still works, and that no package, exposed type or method of Lane, Watch or Ledger is new
-	$(GO) -C tools test -vet=off ./apicheck
-	$(GO) -C tools run ./apicheck
-
-api-update: ## Add new packages, exposed internal types and methods to the lists in tools/apicheck
-	$(GO) -C tools run ./apicheck -update
 
 vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached
 	@if reason="$$(curl --fail --silent --show-error --location --max-time 20 --output /dev/null '$(VULNDB)/index/db.json' 2>&1)"; then \

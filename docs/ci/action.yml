@@ -22,7 +22,7 @@ inputs:
   nats-url:    { description: "The daemon's NATS, instead of url. Default: $NATS_URL." }
   nats-creds:  { description: The content of a NATS credentials file. }
   key:         { description: "The content of a key file, if the daemon requires signed events on NATS." }
-  release:     { description: "The version to download from releases-url, if Bakewatch isn't installed.", default: 0.6.0 }
+  release:     { description: "The version to download from releases-url, if Bakewatch isn't installed.", default: 0.7.0 }
   releases-url: { description: "Where your releases are, each in a folder such as v1.2.3. Without it, this Action's source is built with Go." }
 
 outputs:

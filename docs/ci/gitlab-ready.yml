@@ -19,7 +19,7 @@ spec:
     stage:        { description: A stage before the one that deploys., default: test }
     rules:        { description: The same as those of the job that deploys., type: array, default: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH }] }
     image:        { description: "An image with a shell, and bakewatch or curl.", default: "golang:1.27" }
-    release:      { description: "The version to download from releases-url, if Bakewatch isn't installed.", default: 0.6.0 }
+    release:      { description: "The version to download from releases-url, if Bakewatch isn't installed.", default: 0.7.0 }
     releases-url: { description: "Where your releases are, each in a folder such as v1.2.3. Required unless Bakewatch is installed.", default: "" }
 ---
 "bakewatch ready $[[ inputs.environment ]]":

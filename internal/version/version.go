@@ -13,10 +13,10 @@ import (
 
 // Release is the release that this source is, or leads to. All else takes its version from here.
 // After you change it, go test ./cmd/bakewatch/internal/repotest -run ReleasesVersion -update copies it into the chart and the templates.
-const Release = "0.6.0"
+const Release = "0.7.0"
 
 // IsReleased is true only in the commit of Release. Unlike a Git tag, it reaches every clone.
-const IsReleased = true
+const IsReleased = false
 
 // Unidentified is the version of a development build that doesn't know its commit.
 const Unidentified = Release + "-dev"

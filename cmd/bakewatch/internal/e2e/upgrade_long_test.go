@@ -16,8 +16,8 @@ import (
 
 // The build that people upgrade from. Move it with each release.
 const (
-	previousBuildRevision = "9c79de88"
-	previousBuildVersion  = "0.5.0"
+	previousBuildRevision = "46f58c76"
+	previousBuildVersion  = "0.6.0"
 )
 
 // One build asks, the other takes the vote and starts the rollback, and the first one finishes it.

@@ -25,42 +25,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/testkit"
 )
 
-// movedDeclarations leads from a declaration in json.txt to where its fields are now, because Go names that aren't
-// public may change: "integrations/nats.voteRequest ", "integrations/nats/internal/desk.vote ".
-var movedDeclarations = strings.NewReplacer(
-	"integrations/nats.LeaseRecord ", "integrations/nats/internal/cluster.LeaseRecord ",
-	"integrations/nats.PlanAliases ", "integrations/nats/internal/cluster.PlanAliases ",
-	"integrations/nats.claim ", "integrations/nats/internal/cluster.claim ",
-	"integrations/nats.claimRecord ", "integrations/nats/internal/cluster.claimRecord ",
-	"integrations/nats.ClientSignatureRequirements ", "integrations/nats/internal/desk.ClientSignatureRequirements ",
-	"integrations/nats.aboutReply ", "integrations/nats/internal/desk.aboutReply ",
-	"integrations/nats.aboutRequest ", "integrations/nats/internal/desk.aboutRequest ",
-	"integrations/nats.deadLetterReplayReply ", "integrations/nats/internal/desk.deadLetterReplayReply ",
-	"integrations/nats.listLanesReply ", "integrations/nats/internal/desk.listLanesReply ",
-	"integrations/nats.listLanesRequest ", "integrations/nats/internal/desk.listLanesRequest ",
-	"integrations/nats.rollbackArmingRequest ", "integrations/nats/internal/desk.rollbackArmingRequest ",
-	"integrations/nats.showWatchRequest ", "integrations/nats/internal/desk.showWatchRequest ",
-	"integrations/nats.unsignedRequestSenderInfo ", "integrations/nats/internal/desk.unsignedRequestSenderInfo ",
-	"integrations/nats.voteRequest ", "integrations/nats/internal/desk.voteRequest ",
-	"integrations/nats.watchActionRequest ", "integrations/nats/internal/desk.watchActionRequest ",
-	"integrations/nats.StoreLockedError ", "integrations/nats/internal/embedded.StoreLockedError ",
-	"integrations/nats.serverAddressFileContent ", "integrations/nats/internal/embedded.serverAddressFileContent ",
-	"integrations/nats.DeadLetter ", "integrations/nats/internal/intake.DeadLetter ",
-	"integrations/nats.IntegrityViolation ", "integrations/nats/internal/journal.IntegrityViolation ",
-	"integrations/nats.JournalVerificationReport ", "integrations/nats/internal/journal.VerificationReport ",
-	"integrations/nats.TLSFiles ", "integrations/nats/internal/link.TLSFiles ",
-	"daemon.signedBodyRecord ", "daemon/intake.signedBodyRecord ",
-	"cmd/bakewatch/internal/daemon.storedRollbackDisarmOrder ", "internal/disarm.Order ",
-	"daemon.trackedHold ", "daemon/holds.trackedHold ",
-	"bakewatch/internal/cluster", "bakewatch/internal/daemon/cluster",
-	"bakewatch/internal/scaffold", "bakewatch/internal/advise/scaffold",
-	"bakewatch/internal/livecheck", "bakewatch/internal/advise/livecheck",
-	"bakewatch/internal/plantest", "bakewatch/internal/advise/plantest",
-	"bakewatch/internal/backup", "bakewatch/internal/client/backup",
-	"cmd/bakewatch.", "cmd/bakewatch/internal/cli.",
-	"internal/ownsigns.", "internal/judge/ownsigns.",
-)
-
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	have := surface{}
 	have.addCommand(cli.NewRootCommand(cli.NewProgram(nil, io.Discard, io.Discard)), "")
@@ -100,7 +64,7 @@ func TestReleasedJSONFieldsAndWireNamesRemain(t *testing.T) {
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repositoryRoot, name), nil, parser.SkipObjectResolution)
 		testkit.StopOn(t, err)
-		fields.addJSONFields(path.Dir(name), file)
+		fields.addJSONFields(file)
 		for node := range ast.Preorder(file) {
 			if literal, ok := node.(*ast.BasicLit); ok && strings.HasPrefix(name, "integrations/") {
 				literals.add(literal.Value)
@@ -120,8 +84,8 @@ func (s surface) add(words ...string) { s[strings.Join(words, " ")] = true }
 func (s surface) expectAllOf(t *testing.T, list string) {
 	t.Helper()
 	for _, line := range readReleasedList(t, list) {
-		if !s[line] && !s[movedDeclarations.Replace(line)] {
-			t.Errorf("testdata/released/*/%s: %q is gone; see \"What is released\" in tools/dist/RELEASING.md", list, line)
+		if !s[line] {
+			t.Errorf("testdata/released/%s/%s: %q is gone; see \"What is released\" in tools/dist/RELEASING.md", lastRelease, list, line)
 		}
 	}
 }
@@ -194,38 +158,19 @@ func (s surface) addKeys(key string, k *keySchema, defs map[string]*keySchema) {
 	}
 }
 
-// addJSONFields names each field after the type or function that it is in.
-func (s surface) addJSONFields(folder string, file *ast.File) {
-	owner, ownerEnd := "", token.NoPos
-	enter := func(node ast.Node, name *ast.Ident) {
-		if node.Pos() >= ownerEnd {
-			owner, ownerEnd = folder+"."+name.Name, node.End()
-		}
-	}
+func (s surface) addJSONFields(file *ast.File) {
 	for node := range ast.Preorder(file) {
 		switch n := node.(type) {
-		case *ast.FuncDecl:
-			enter(n, n.Name)
-		case *ast.TypeSpec:
-			enter(n, n.Name)
-		case *ast.ValueSpec:
-			enter(n, n.Names[0])
 		case *ast.KeyValueExpr: // some commands print a map
 			if key, ok := n.Key.(*ast.BasicLit); ok {
-				s.add(owner, strings.Trim(key.Value, `"`))
+				s.add(strings.Trim(key.Value, `"`))
 			}
 		case *ast.Field:
 			if n.Tag != nil {
-				s.addJSONTag(owner, reflect.StructTag(strings.Trim(n.Tag.Value, "`")).Get("json"))
+				tag := reflect.StructTag(strings.Trim(n.Tag.Value, "`")).Get("json")
+				key, _, _ := strings.Cut(tag, ",")
+				s.add(key)
 			}
 		}
-	}
-}
-
-func (s surface) addJSONTag(owner, tag string) {
-	key, options, _ := strings.Cut(tag, ",")
-	s.add(owner, key)
-	if !strings.Contains(options, "omit") {
-		s.add(owner, key, "always")
 	}
 }

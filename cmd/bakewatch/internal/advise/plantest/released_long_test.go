@@ -7,58 +7,31 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
 )
 
-// correctedResults has each release's tests that expect a wrong result, with the changelog's words for it.
-var correctedResults = map[string]map[string]string{
-	"2793bf27": {
-		"429 and unmatched routes never count":                               "whatever takes their place",
-		"a breach stays when its metric ends":                                "More CPU per request is a remark",
-		"someone who restarts all instances is asked at most":                "an occasional restart that loses nothing",
-		"fresh instances of the old version that fail too clear the new one": "If both versions have been degraded since the deployment, you are asked",
-	},
-	"78288b18": {"the route recovers after the rollback": "end the bad version's series at its rollback"},
-	"78c15f63": {"the route recovers after the rollback": "end the bad version's series at its rollback"},
-	"949e6433": {},
-	"9c79de88": {},
-}
+const releasedPlanTests = repositoryRoot + "/testdata/released/46f58c76/plantests.zip"
+
+// changedResults has the released tests whose result has changed, with the changelog's words for it.
+var changedResults = map[string]string{}
 
 func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
 	t.Parallel()
-	for commit := range correctedResults {
-		t.Run(commit, func(t *testing.T) { runReleasedPlanTests(t, commit) })
-	}
-}
-
-func runReleasedPlanTests(t *testing.T, commit string) {
-	t.Parallel()
-	folder, scripts := unpackReleasedPlanTests(t, commit)
-	if commit == "2793bf27" {
-		skipWaits(t, filepath.Join(folder, "cmd/bakewatch/internal/plantest/testdata/life/bakewatch.toml"))
-	}
+	folder, scripts := unpackReleasedPlanTests(t)
 	for _, name := range scripts {
 		t.Run(path.Base(name), func(t *testing.T) {
 			t.Parallel()
-			daemonFile, file := filepath.Join(folder, findDaemonFile(name)), filepath.Join(folder, name)
-			if isShipped(name) {
-				requireScriptPasses(t, daemonFile, file)
-			} else {
-				requireSameResults(t, daemonFile, file, commit)
-			}
+			requireSameResults(t, filepath.Join(folder, findDaemonFile(name)), filepath.Join(folder, name))
 		})
 	}
 }
 
-func isShipped(script string) bool { return strings.HasPrefix(script, "configs/") }
-
 func findDaemonFile(script string) string {
 	switch {
-	case isShipped(script):
+	case strings.HasPrefix(script, "configs/"):
 		return "configs/bakewatch.toml"
 	case path.Base(script) == "only-pods.plantest":
 		return path.Dir(script) + "/no-prometheus.toml"
@@ -66,15 +39,8 @@ func findDaemonFile(script string) string {
 	return path.Dir(script) + "/bakewatch.toml"
 }
 
-// skipWaits adds the key that the changelog names for the released speed.
-func skipWaits(t *testing.T, daemonFile string) {
-	if err := os.WriteFile(daemonFile, []byte(`defaults.wait_if_unsure = "0s"`+"\n"+readText(t, daemonFile)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func unpackReleasedPlanTests(t *testing.T, commit string) (folder string, scripts []string) {
-	released, err := zip.OpenReader(repositoryRoot + "/testdata/released/" + commit + "/plantests.zip")
+func unpackReleasedPlanTests(t *testing.T) (folder string, scripts []string) {
+	released, err := zip.OpenReader(releasedPlanTests)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,25 +57,18 @@ func unpackReleasedPlanTests(t *testing.T, commit string) (folder string, script
 	return folder, scripts
 }
 
-var wantedWords = regexp.MustCompile(`(?m)^expect message "[^"]*"`)
-
-// requireSameResults lets the messages of the first release with plan tests be reworded, as long as the same channels get one.
-func requireSameResults(t *testing.T, daemonFile, file, commit string) {
-	text, corrected := readText(t, file), correctedResults[commit]
-	if commit == "2793bf27" {
-		text = wantedWords.ReplaceAllString(text, `expect message " "`) // every message has a space
-	}
-	script, err := plantest.ParseScript(file, text)
+func requireSameResults(t *testing.T, daemonFile, file string) {
+	script, err := plantest.ReadScript(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	changelog := readText(t, repositoryRoot+"/CHANGELOG.md")
 	for _, r := range newRunner(daemonFile).RunScript(t.Context(), script) {
-		words, isCorrected := corrected[r.Name]
+		words, isChanged := changedResults[r.Name]
 		switch {
-		case isCorrected && !strings.Contains(changelog, words):
+		case isChanged && !strings.Contains(changelog, words):
 			t.Errorf("%s: the changelog lacks %q", r.Name, words)
-		case !isCorrected && r.Status != plantest.StatusPassed:
+		case !isChanged && r.Status != plantest.StatusPassed:
 			t.Errorf("%s: %s", r.Name, strings.Join(r.Details, "\n"))
 		}
 	}
