@@ -57,9 +57,6 @@ linters:
     rules:
       - path: _test\.go$
         linters: [errcheck, noctx, unparam, bodyclose, misspell, usestdlibvars]
-      # A released field of watcher.Watch has this type.
-      - text: "SA1019: .*Pack(ed)?Evaluations"
-        linters: [staticcheck]
       # The words of an enum read and write themselves.
       - text: exported method \w+\.(MarshalText|UnmarshalText) should have comment
         linters: [revive]

@@ -219,7 +219,7 @@ fuzz: ## Fuzz every target for FUZZTIME (default 1m) each
 		$(GO) test -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x "$${target%:*}"; \
 	done
 
-lint: ## Check format, vet, and lint, in all modules
+lint: ## Check format, vet and lint in all modules, and look for unreachable code
 	@unformatted="$$($(TOOL) gofumpt -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
 	linter="$$($(TOOL) -n golangci-lint)"; \
@@ -227,6 +227,8 @@ lint: ## Check format, vet, and lint, in all modules
 		$(GO) -C $$module vet -tags long,servers ./...; \
 		(cd $$module && "$$linter" run --config '$(CURDIR)/.golangci.yml' --allow-parallel-runners --build-tags long,servers ./...); \
 	done
+	@unreachable="$$($(TOOL) deadcode -test -tags long,servers ./...)"; \
+	if [ -n "$$unreachable" ]; then echo "no program or test reaches these; delete them:"; echo "$$unreachable"; exit 1; fi
 
 vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached
 	@if reason="$$(curl --fail --silent --show-error --location --max-time 20 --output /dev/null '$(VULNDB)/index/db.json' 2>&1)"; then \

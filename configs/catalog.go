@@ -28,8 +28,6 @@ type ComponentCatalog struct {
 	NewOIDCOptions func() rules.ComponentOptions
 	// HasPasswordUsers reports whether a web config file has users with passwords.
 	HasPasswordUsers func(webConfigFile string) (bool, error)
-	// Deprecated: They are ignored. Such kinds are unknown.
-	UnsupportedRuleKindNames, UnsupportedExecutorKindNames, UnsupportedChannelKindNames []string
 	// ExecutorHintsByTool say what to write for a tool, such as helm, that an executor with another name covers.
 	ExecutorHintsByTool map[string]string
 	// KeepsSources makes each plan say where its values come from. That doesn't survive JSON.

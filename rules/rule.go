@@ -137,8 +137,6 @@ type ComponentKind struct {
 	// NewRollbackOptions is for executors only: the options that a plan's [[rollback]] sets under
 	// `with`. nil: there are none.
 	NewRollbackOptions func() ComponentOptions
-	// Deprecated: They are ignored. Such keys are unknown.
-	UnsupportedOptions []string
 }
 
 // RollbackSpecChecker is optional for an executor's options, if they decide what a plan must set.

@@ -248,7 +248,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 		w.WasQuestionUndelivered, w.Question = true, nil
 	},
 	NoteTopicVersionKeptByVotes: func(w *Watch, e Entry) {
-		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations.Unpack(), votesOnQuestion(w.Question)
+		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations, votesOnQuestion(w.Question)
 		w.KeptByVoteAt, w.Question, w.Ruling = e.At, nil, new(*w.Ruling)
 		w.Ruling.Power, w.Ruling.PersonRollbackRequest = rules.PowerNone, nil // so the same ruling asks again after the snooze
 		w.Ruling.ExpectedAutoRollback, w.Ruling.PowerOnRequest = authority.AutoRollbackForecast{}, min(w.Ruling.PowerOnRequest, rules.PowerAsk)
@@ -298,7 +298,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
 	w.followWithheldRollback(e.At)
-	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At
+	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Ruling, slices.Clone(e.Ruling.Evaluations), e.At
 	w.breachFadedAt = time.Time{}
 	w.HasRecoveredDuringQuestion, w.owesControlRuling = false, false
 	if !e.KeepsQuestion {

@@ -22,9 +22,6 @@ type ArmingChange struct {
 	Stored *disarm.Order `json:"stored,omitempty"`
 }
 
-// HowToArm can follow the news that rollbacks are disarmed. It says nothing of a team's disarm.
-const HowToArm = `"bakewatch arm" allows rollbacks again, with --service if the disarm had that. To see who may run it: bakewatch list`
-
 // ArmingHistory is what the journal says about disarming and arming. The switch itself is stored elsewhere,
 // because it must work when the journal doesn't.
 type ArmingHistory struct {

@@ -43,7 +43,7 @@ func CurveOfRule(name string, evaluations []rules.Evaluation) *rules.Curve {
 // JournaledEvaluationsToShow returns those of the decision during a rollback, when no rule is evaluated.
 func (w *Watch) JournaledEvaluationsToShow() []rules.Evaluation {
 	if w.RollbackDecision == nil {
-		return w.LastJournaledEvaluations.Unpack()
+		return w.LastJournaledEvaluations
 	}
 	return w.Ruling.Evaluations
 }

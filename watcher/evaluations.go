@@ -32,7 +32,7 @@ func (w *Watch) lastEvaluations(in LaneInput) []rules.Evaluation {
 	if in.LastEvaluations != nil {
 		return in.LastEvaluations
 	}
-	return w.LastJournaledEvaluations.Unpack()
+	return w.LastJournaledEvaluations
 }
 
 // shrinkEvaluations removes plot data, then queries, then comparisons, then whole evaluations

@@ -16,7 +16,7 @@ import (
 )
 
 // LaneInput is what NextEntry decides on. At most one of DeploymentEvent, EvaluationRound, Vote, the
-// requests, NotificationDelivery, RollbackResult, VersionTraffic, SeenVersions, ServedVersions, Discovery and Candidate is set;
+// requests, NotificationDelivery, RollbackResult, SeenVersions, ServedVersions, Discovery and Candidate is set;
 // with none, only time has passed.
 type LaneInput struct {
 	Now                  time.Time
@@ -31,9 +31,8 @@ type LaneInput struct {
 	NotificationDelivery *NotificationDelivery
 	RollbackJob          *RollbackJobReport
 	RollbackResult       *actions.RollbackResult
-	VersionTraffic       rules.VersionTraffic // of the open watch
-	SeenVersions         []rules.SeenVersion  // of the open watch's service, oldest first
-	ServedVersions       []ServedVersion      // before the open watch's, the latest first
+	SeenVersions         []rules.SeenVersion // of the open watch's service, oldest first
+	ServedVersions       []ServedVersion     // before the open watch's, the latest first
 	Proposal             *ProposalReport
 	Control              controlduty.Report
 	Discovery            *Discovery

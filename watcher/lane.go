@@ -73,7 +73,7 @@ type Watch struct {
 	firstExtendedAt      time.Time
 	BakeExtendedAt       time.Time // the last extension
 
-	LastJournaledEvaluations   rules.PackedEvaluations
+	LastJournaledEvaluations   []rules.Evaluation
 	LastEvaluationsJournaledAt time.Time
 	Ruling                     *authority.Ruling // never nil; shared, so copy it to change it
 	LastBreachEndedAt          time.Time         // zero: no breach has ended

@@ -321,15 +321,12 @@ var messageCases = []struct {
 		l.submitDeploymentEvent("2.4.0", rules.DeploymentStarted)
 		l.advanceClock(time.Hour).markJournalEndAtNextEntryOfKind(watcher.EntryNoted).submitVerdicts(rules.VerdictHealthy)
 	}},
-	{"noted: traffic on another version", func(l *laneHarness) { l.deployAndSubmitTraffic([]string{"2.3.9"}, rules.TrafficOnOtherVersions) }},
-	{"noted: traffic on unusual versions", func(l *laneHarness) {
-		l.deployAndSubmitTraffic([]string{"", "2.4.0\n", strings.Repeat("ä", 500)}, rules.TrafficOnOtherVersions)
+	{"noted: traffic on another version", func(l *laneHarness) { l.rollOutWithTrafficOn("2.3.9") }},
+	{"noted: traffic on unusual versions", func(l *laneHarness) { l.rollOutWithTrafficOn("", "2.4.0\n", strings.Repeat("ä", 500)) }},
+	{"noted: traffic arrived", func(l *laneHarness) {
+		l.rollOutWithTrafficOn("2.3.9")
+		l.submitInput(watcher.LaneInput{SeenVersions: l.versionsWithNewLabels("2.4.0")})
 	}},
-	{"noted: traffic stopped", func(l *laneHarness) { l.deployAndSubmitTraffic(nil, rules.TrafficStopped) }},
-	{"noted: traffic back on other versions", func(l *laneHarness) {
-		l.deployAndSubmitTraffic(nil, rules.TrafficStopped, rules.TrafficOnOtherVersions)
-	}},
-	{"noted: traffic arrived", func(l *laneHarness) { l.deployAndSubmitTraffic(nil, rules.TrafficStopped, rules.TrafficOnNewVersion) }},
 	{"noted: bake extended", func(l *laneHarness) {
 		l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
 		l.advanceClock(time.Hour).markJournalEndAtNextEntryOfKind(watcher.EntryNoted).submitVerdicts(rules.VerdictLowTraffic)
@@ -402,12 +399,11 @@ func (l *laneHarness) deployAndBreachWithCause(cause rules.BreachCause, reasons 
 	}}}})
 }
 
-func (l *laneHarness) deployAndSubmitTraffic(otherVersions []string, states ...rules.TrafficState) {
+func (l *laneHarness) rollOutWithTrafficOn(labels ...string) {
 	l.t.Helper()
-	l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
-	for _, state := range states {
-		l.submitInput(watcher.LaneInput{VersionTraffic: rules.VersionTraffic{State: state, OtherVersions: otherVersions}})
-	}
+	l.submitDeploymentEvent("2.4.0", rules.DeploymentStarted)
+	l.advanceClock(2 * time.Minute)
+	l.submitInput(watcher.LaneInput{SeenVersions: l.versionsWithNewLabels(labels...)})
 }
 
 func (l *laneHarness) submitRoundWithoutMetrics(since time.Time) {

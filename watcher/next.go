@@ -301,7 +301,7 @@ func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	age := in.Now.Sub(l.OpenWatch.LastEvaluationsJournaledAt)
-	changed := !l.OpenWatch.LastJournaledEvaluations.HasSameVerdictsAs(in.EvaluationRound.Evaluations) || l.OpenWatch.haveGuardsChanged(in.EvaluationRound.Evaluations)
+	changed := !slices.EqualFunc(l.OpenWatch.LastJournaledEvaluations, in.EvaluationRound.Evaluations, haveSameVerdict) || l.OpenWatch.haveGuardsChanged(in.EvaluationRound.Evaluations)
 	if age < time.Minute || !changed && (age < 5*time.Minute || in.SkipsRepeatedVerdicts) {
 		return Entry{}, false
 	}
@@ -324,4 +324,8 @@ func EvaluationsWithoutQueries(evaluations []rules.Evaluation) []rules.Evaluatio
 		evaluations[i].PromQL = rules.QueryText{}
 	}
 	return evaluations
+}
+
+func haveSameVerdict(a, b rules.Evaluation) bool {
+	return a.RuleName == b.RuleName && a.Verdict == b.Verdict
 }

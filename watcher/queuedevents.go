@@ -149,7 +149,7 @@ func measuredBeforeSuccessor(w *Watch, last []rules.Evaluation, now time.Time) [
 		if hasLabels || e.Verdict == rules.VerdictHealthy || newest.EvaluatedInstant.IsZero() {
 			continue
 		}
-		for _, later := range []rules.Evaluation{ruled, evaluationOfRule(e.RuleName, w.LastJournaledEvaluations.Unpack())} {
+		for _, later := range []rules.Evaluation{ruled, evaluationOfRule(e.RuleName, w.LastJournaledEvaluations)} {
 			if later.EvaluatedInstant.After(newest.EvaluatedInstant) && now.Sub(later.EvaluatedInstant) >= usualAnnouncementDelay {
 				newest = later
 			}

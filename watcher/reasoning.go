@@ -74,7 +74,7 @@ func (w *Watch) haveGuardsChanged(latest []rules.Evaluation) bool {
 // applyVerdicts also rewords the ruling, because a new one would page again and drop the votes.
 func applyVerdicts(w *Watch, e Entry) {
 	w.followFadingBreach(e)
-	w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = rules.PackEvaluations(e.Evaluations), e.At
+	w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = slices.Clone(e.Evaluations), e.At
 	w.trouble = w.trouble.with(w, e.Evaluations)
 	if w.haveGuardsChanged(e.Evaluations) {
 		w.Ruling = new(w.Ruling.WithReasoningOf(evaluationOfRule(w.Ruling.DecidingRuleName, e.Evaluations)))

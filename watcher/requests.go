@@ -86,7 +86,7 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 	if w.Question != nil && ruling.Power == rules.PowerAsk { // or the next round would take these for news, and drop the votes
 		ruling.BreachedRuleNames = append(ruling.BreachedRuleNames, withoutRequest(w.Ruling.BreachedRuleNames)...)
 	}
-	ruling.Evaluations = w.LastJournaledEvaluations.Unpack()
+	ruling.Evaluations = w.LastJournaledEvaluations
 	l.markIfHealthyPart(&ruling, in)
 	switch {
 	case request.After.WatchSeq != 0 && ruling.FallbackExecutorName != "": // no one has asked for that

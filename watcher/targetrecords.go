@@ -140,7 +140,7 @@ func lastMeasurements(l Lane, in LaneInput) []rules.Evaluation {
 	last := slices.Clone(l.currentEvaluations(in))
 	for i, e := range last {
 		hasVerdict := e.Verdict == rules.VerdictHealthy || e.Verdict == rules.VerdictBreached || e.Reasoning != nil
-		ruled, journaled := evaluationOfRule(e.RuleName, w.Ruling.Evaluations), evaluationOfRule(e.RuleName, w.LastJournaledEvaluations.Unpack())
+		ruled, journaled := evaluationOfRule(e.RuleName, w.Ruling.Evaluations), evaluationOfRule(e.RuleName, w.LastJournaledEvaluations)
 		switch {
 		case hasVerdict, e.Verdict == rules.VerdictInconclusive && e.MeasuredValue != nil:
 		case ruled.Verdict == rules.VerdictBreached:

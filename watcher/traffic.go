@@ -9,44 +9,35 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// NeedsTrafficCheck reports whether the version should get requests by now, and no note says that it does.
-//
-// Deprecated: The rule kind work judges traffic.
-func (w *Watch) NeedsTrafficCheck() bool {
-	return !w.BakeStartedAt.IsZero() && w.RollbackDecision == nil && w.LastTrafficNoteTopic != NoteTopicTrafficArrived
-}
-
 // newTrafficNote notes that the version gets no requests, and when that changes. It doesn't change what Bakewatch decides.
 func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
 	if w == nil || w.RollbackDecision != nil || w.LastTrafficNoteTopic == NoteTopicTrafficArrived {
 		return Entry{}, false
 	}
+	var traffic versionTraffic
 	if w.BakeStartedAt.IsZero() {
-		in.VersionTraffic = l.trafficDuringRollout(in)
+		traffic = l.trafficDuringRollout(in)
 	}
-	if w.LastTrafficNoteTopic != "" && l.inputHasUsableEvaluations(in) && w.hasCountedRequests(in.EvaluationRound.Evaluations) {
-		in.VersionTraffic.State = rules.TrafficOnNewVersion
+	hasRequests := traffic.reachesVersion || l.inputHasUsableEvaluations(in) && w.hasCountedRequests(in.EvaluationRound.Evaluations)
+	version := w.Deployment.Version
+	if hasRequests && w.LastTrafficNoteTopic != "" {
+		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTrafficArrived, Text: version + " gets requests now."}, true
 	}
-	e, version := Entry{Kind: EntryNoted}, w.Deployment.Version
-	switch state := in.VersionTraffic.State; {
-	case state == rules.TrafficOnOtherVersions:
-		e.NoteTopic, e.Text = NoteTopicTrafficOnOtherVersions, fmt.Sprintf("%s gets no requests. All traffic is on %s.", version, formatVersionLabels(in.VersionTraffic.OtherVersions))
-		if i := slices.IndexFunc(in.VersionTraffic.OtherVersions, func(other string) bool { return strings.HasPrefix(version, other+"-") }); i >= 0 {
-			e.Text += " If only its settings changed, announce it as " + rules.NameConfiguration(in.VersionTraffic.OtherVersions[i], "NAME") + "."
-		}
-	case state == rules.TrafficStopped:
-		e.NoteTopic, e.Text = NoteTopicTrafficStopped, version+" gets no requests, and neither does any other version. The service had steady traffic before the deployment."
-	case state == rules.TrafficOnNewVersion && w.LastTrafficNoteTopic != "":
-		e.NoteTopic, e.Text = NoteTopicTrafficArrived, version+" gets requests now."
-	case state == rules.TrafficQueryFindsOnlyPreviousVersion:
-		e.NoteTopic, e.Text = NoteTopicTrafficOnOtherVersions, fmt.Sprintf("%s may get no requests. The plan's query finds nothing for it, only for %s.", version, w.Deployment.PreviousVersion)
-	case state == rules.TrafficQueryFindsNewVersion && w.LastTrafficNoteTopic != "":
-		e.NoteTopic, e.Text = NoteTopicTrafficArrived, "The plan's query finds "+version+" now."
-	default:
+	if !traffic.reachesUnknownVersion || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions {
 		return Entry{}, false
 	}
-	return e, e.NoteTopic != w.LastTrafficNoteTopic
+	text := fmt.Sprintf("%s gets no requests. All traffic is on %s.", version, formatVersionLabels(traffic.otherVersions))
+	if i := slices.IndexFunc(traffic.otherVersions, func(other string) bool { return strings.HasPrefix(version, other+"-") }); i >= 0 {
+		text += " If only its settings changed, announce it as " + rules.NameConfiguration(traffic.otherVersions[i], "NAME") + "."
+	}
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTrafficOnOtherVersions, Text: text}, true
+}
+
+// versionTraffic says where a service's requests go during a rollout.
+type versionTraffic struct {
+	reachesVersion, reachesUnknownVersion bool
+	otherVersions                         []string // label values from Prometheus
 }
 
 func (w *Watch) hasCountedRequests(evaluations []rules.Evaluation) bool {
@@ -57,20 +48,20 @@ func (w *Watch) hasCountedRequests(evaluations []rules.Evaluation) bool {
 }
 
 // trafficDuringRollout finds fault only if an unknown version gets requests. Until then, the instances may be starting.
-func (l Lane) trafficDuringRollout(in LaneInput) (traffic rules.VersionTraffic) {
+func (l Lane) trafficDuringRollout(in LaneInput) (traffic versionTraffic) {
 	w := l.OpenWatch
 	for _, v := range in.SeenVersions {
 		switch isOwn := v.Label == w.CurrentlyJudgedDeployment().Version; {
 		case isOwn && v.TrafficShare > 0:
-			return rules.VersionTraffic{State: rules.TrafficOnNewVersion}
+			return versionTraffic{reachesVersion: true}
 		case isOwn:
-			return rules.VersionTraffic{}
+			return versionTraffic{}
 		case v.TrafficShare == 0:
 			continue
 		case v.IsRelease() && l.didAppearWithDeployment(v) && len(l.versionsCalled(v.Label)) == 0 && in.Now.Sub(w.Deployment.OccurredAt) >= w.labelSettleTime():
-			traffic.State = rules.TrafficOnOtherVersions
+			traffic.reachesUnknownVersion = true
 		}
-		traffic.OtherVersions = append(traffic.OtherVersions, v.Label)
+		traffic.otherVersions = append(traffic.otherVersions, v.Label)
 	}
 	return traffic
 }

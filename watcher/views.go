@@ -2,6 +2,7 @@ package watcher
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -96,7 +97,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	if final == nil {
 		final = w.Ruling.Evaluations
 	}
-	w.LastJournaledEvaluations = rules.PackEvaluations(final)
+	w.LastJournaledEvaluations = slices.Clone(final)
 	view := w.ToView(past.Lane)
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch

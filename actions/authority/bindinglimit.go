@@ -81,11 +81,6 @@ func (r Ruling) makesNoDifference(l PowerLimit) bool {
 	return false
 }
 
-// IsOfCause reports whether the limit's reason is what caused the breach.
-//
-// Deprecated: Bakewatch no longer uses it.
-func (l PowerLimit) IsOfCause() bool { return l.Name == causePowerLimitName }
-
 // DecidingEvaluation is empty without a breach, and for a person's request.
 func (r Ruling) DecidingEvaluation() rules.Evaluation {
 	for _, e := range r.Evaluations {

@@ -328,7 +328,8 @@ func TestTheCauseSelectsTheAuthorityAndLimitsThePower(t *testing.T) {
 			c := newRulingInput(authorities...)
 			c.Evaluations[0].Attribution.Cause = test.cause
 			got := authority.DecideRulingOnBreaches(c)
-			if got.Power != test.power || got.AuthorityIndex != test.index || got.IsNotifyOnlyDueToSafetyGuards() != test.isBlocked || got.IsLimitedByCause() != test.isLimited || got.BreachAttribution().Cause != test.cause {
+			isLimited := slices.ContainsFunc(got.PowerLimits, func(l authority.PowerLimit) bool { return l.Name == "attribution" })
+			if got.Power != test.power || got.AuthorityIndex != test.index || got.IsNotifyOnlyDueToSafetyGuards() != test.isBlocked || isLimited != test.isLimited || got.BreachAttribution().Cause != test.cause {
 				t.Errorf("power %s by authority %d, blocked: %v, limits %+v", got.Power, got.AuthorityIndex, got.IsNotifyOnlyDueToSafetyGuards(), got.PowerLimits)
 			}
 		})

@@ -22,11 +22,6 @@ const (
 	AuthPagerDuty        AuthMethod = "pagerduty"
 )
 
-// AllAuthMethods lists every method.
-func AllAuthMethods() []AuthMethod {
-	return []AuthMethod{AuthClaimedLocalName, AuthSignature, AuthBasic, AuthOIDC, AuthSignedLink, AuthSlack, AuthPagerDuty}
-}
-
 // IdentityProof is what a transport verified about the sender of a request.
 type IdentityProof struct {
 	Method AuthMethod `json:"way"`

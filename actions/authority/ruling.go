@@ -176,13 +176,6 @@ func (r Ruling) BreachAttribution() rules.BreachAttribution {
 	return r.DecidingEvaluation().Attribution
 }
 
-// IsLimitedByCause says whether the cause is among the power limits, which then explain it.
-//
-// Deprecated: Bakewatch no longer uses it.
-func (r Ruling) IsLimitedByCause() bool {
-	return slices.ContainsFunc(r.PowerLimits, func(l PowerLimit) bool { return l.Name == causePowerLimitName })
-}
-
 // IsNotifyOnlyDueToSafetyGuards says whether only safety guards keep the breach from being asked about or
 // rolled back. Someone must look then.
 func (r Ruling) IsNotifyOnlyDueToSafetyGuards() bool {

@@ -13,7 +13,7 @@ import (
 // AllKey is that of the order for all services. The key of a service's order is its name.
 const AllKey = "*"
 
-// teamPrefix has a space, which no service's name has. So an older daemon refuses the key as an unknown service.
+// teamPrefix has a space, which no service's name has.
 const teamPrefix = "team "
 
 // TeamKey returns the key of a team's order.

@@ -32,9 +32,6 @@ func FindPodSymptom(reason string) string {
 // IsAboutEndedTrouble is for the reason of a past watch that has no record.
 func IsAboutEndedTrouble(reason string) bool { return strings.HasPrefix(reason, "Earlier: ") }
 
-// IsHintOfOldDaemon recognizes the refusals of 0.1.0 and earlier, which have no code.
-func IsHintOfOldDaemon(hint string) bool { return strings.Contains(hint, "the daemon's file") }
-
 // IsAboutUnknownField recognizes a daemon that is older than a field of the request.
 func IsAboutUnknownField(detail string) bool { return strings.Contains(detail, "json: unknown field") }
 

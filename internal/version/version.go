@@ -58,7 +58,7 @@ func raisePatch(release string) string {
 	return release[:start] + strconv.Itoa(patch+1)
 }
 
-// Build says which Bakewatch a program is. Daemons before 0.4.0 don't tell, so theirs is the zero value.
+// Build says which Bakewatch a program is.
 type Build struct {
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"`
@@ -66,9 +66,6 @@ type Build struct {
 
 // Describe returns a text such as "0.4.0 (revision 949e6433)". Other details come first in the brackets.
 func (b Build) Describe(details ...string) string {
-	if b.Version == "" {
-		return "0.3.0 or earlier"
-	}
 	details = append(details, fmt.Sprintf("revision %.*s", shortRevisionLength, cmp.Or(b.Revision, "unknown")))
 	if strings.Contains(b.Version, "-dev") {
 		details = append(details, "development build")
@@ -78,9 +75,6 @@ func (b Build) Describe(details ...string) string {
 
 // IsOlderThan is false if it can't tell, as for a version that a packager has made up.
 func (b Build) IsOlderThan(other Build) bool {
-	if b.Version == "" {
-		return other.Version != ""
-	}
 	return b.hasOrder() && other.hasOrder() && semver.Compare("v"+b.Version, "v"+other.Version) < 0
 }
 

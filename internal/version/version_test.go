@@ -14,7 +14,7 @@ func TestBuildsSortInTheOrderOfTheirCommits(t *testing.T) {
 		t.Fatalf("Release is %q: write it like 1.2.3", Release)
 	}
 	day := func(n int) time.Time { return time.Date(2027, 1, n, 0, 0, 0, 0, time.UTC) }
-	oldestFirst := []string{"", "0.3.0", "0.4.0"}
+	oldestFirst := []string{"0.3.0", "0.4.0"}
 	for _, commit := range []Commit{
 		{Revision: "ffffffff", Time: day(1)},
 		{Revision: revision, Time: day(2)},

@@ -10,7 +10,9 @@ import (
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline. The service's own history comes before those of its references.
 func (e *evidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
 	if s := e.referenceServiceToLoad(); s != nil {
-		return s.nextRequest(), true
+		request, _ := s.history.NextBaselineRequest()
+		markOptional(request.Queries)
+		return request, true
 	}
 	return e.history.NextBaselineRequest()
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
-	"github.com/bakewatch/bakewatch/rules/internal/warmup"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -54,8 +53,6 @@ type Config struct {
 	Distribution                           *Distribution // nil: only the events beyond the cutoffs are judged
 	// Routes counts events by route; nil: the kind can't.
 	Routes *routes.Source
-	// Starts names the counters of each instance; nil: the kind has none, or Source or Distribution does that.
-	Starts *warmup.Source
 	// Graph is shown to people instead of the first query; nil: there is none.
 	Graph *read.Graph
 	// NewInstanceLocator counts events by instance; nil: the kind can't.
@@ -64,8 +61,7 @@ type Config struct {
 
 // LearnedCutoff takes the cutoff from the service's history, such as a quantile of its latency. The zero value is none.
 type LearnedCutoff struct {
-	Quantile        float64 // of the picture's durations in the last day; instead of BuildQueries
-	BuildQueries    func(arm promql.ComparisonArm) []rules.Query
+	Quantile        float64                     // of the picture's durations in the last day
 	DescribeSymptom func(cutoff float64) string // "take longer than 500ms"
 }
 
@@ -106,7 +102,7 @@ func (c *Config) requiresImprovement() bool { return !c.Settings.RequiredImprove
 
 func (c *Config) learnsCutoff() bool { return c.LearnedCutoff.isSet() }
 
-func (l LearnedCutoff) isSet() bool { return l.BuildQueries != nil || l.Quantile > 0 }
+func (l LearnedCutoff) isSet() bool { return l.Quantile > 0 }
 
 // measure returns what a rule that has a picture counts in it.
 func (c *Config) measure() picture.Measure {

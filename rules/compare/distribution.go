@@ -17,7 +17,7 @@ type Distribution struct {
 	// FixedCutoff is the plan's; 0: it has none.
 	FixedCutoff float64
 	// Pin makes a config count all arms and the history at one edge.
-	Pin func(c *Config, edge float64, isNative bool)
+	Pin func(c *Config, edge float64)
 }
 
 // pin gives the history its cutoff. Its config must belong to this watch alone.
@@ -25,13 +25,13 @@ func (d *Distribution) pin(h *historyLoader, s *shift.Survey) {
 	switch c := h.config; {
 	case !c.learnsCutoff():
 		if h.cutoff = s.EdgeFrom(d.FixedCutoff); h.cutoff > 0 {
-			d.Pin(c, h.cutoff, false)
+			d.Pin(c, h.cutoff)
 		}
 	case s.IsBeyondBuckets:
 		h.nextPart, h.missingReason = historyComplete, "Most requests take longer than the histogram's last bucket."
-	case s.TailEdge > 0 && (!s.IsNative || c.Source != nil): // a rule's own queries can't cut a native histogram later
-		d.Pin(c, s.TailEdge, s.IsNative)
-		h.cutoff, h.nextPart = s.TailEdge, historyLastHalfHour
+	case s.TailEdge > 0:
+		d.Pin(c, s.TailEdge)
+		h.cutoff = s.TailEdge
 	}
 }
 

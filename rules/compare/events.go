@@ -49,7 +49,7 @@ func (e *evidence) armsOf(step *picture.Step) []events {
 	for _, s := range e.referenceServices {
 		related := step.Related[picture.Relation{Service: s.name}]
 		if related == nil || s.unusableReason != "" {
-			arms = append(arms, events{results: s.results})
+			arms = append(arms, events{})
 		} else {
 			arms = append(arms, s.history.config.eventsOf(&related.Whole))
 		}

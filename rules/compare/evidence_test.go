@@ -2,7 +2,6 @@ package compare_test
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
-	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
@@ -100,68 +98,6 @@ func TestHistoryIncludesMinutesAfterRoundedEnd(t *testing.T) {
 	before := result.Comparisons[1]
 	if evaluationCount := before.ControlTotalEvents / 300; evaluationCount != 5760 || before.ControlBadEvents != evaluationCount+36 {
 		t.Errorf("%v bad events of %v, want one extra for each of the 36 evaluations after the rounded end", before.ControlBadEvents, before.ControlTotalEvents)
-	}
-}
-
-// configWithLearnedCutoff returns the config of a rule that learns its cutoff from the history.
-func configWithLearnedCutoff() compare.Config {
-	c := newTestConfig()
-	c.LearnedCutoff.BuildQueries = func(arm promql.ComparisonArm) []rules.Query {
-		return []rules.Query{{PrometheusName: "main", PromQLTemplate: "quantile", PlaceholderValues: arm.Deployment.PlaceholderValues()}}
-	}
-	c.LearnedCutoff.DescribeSymptom = func(cutoff float64) string { return fmt.Sprintf("requests slower than %v s", cutoff) }
-	c.ReadResults = func(got []rules.QueryResult, cutoff float64) (threshold.Observation, error) {
-		observation, err := readTestResults(got, cutoff)
-		observation.BadEvents *= cutoff // shows which cutoff was used
-		return observation, err
-	}
-	return c
-}
-
-func TestCutoffIsRequestedFirst(t *testing.T) {
-	sample := func(v float64) rules.QueryResult { return rules.QueryResult{Samples: []rules.Sample{{Value: v}}} }
-	for name, test := range map[string]struct {
-		results    [][]rules.QueryResult
-		wantReason string // empty: the cutoff is known
-	}{
-		"half a second": {[][]rules.QueryResult{{sample(0.5)}}, ""},
-		"no samples":    {[][]rules.QueryResult{{{}}}, "There is too little history."},
-		"zero":          {[][]rules.QueryResult{{sample(0)}}, "There is too little history."},
-		"NaN":           {[][]rules.QueryResult{{sample(math.NaN())}}, "There is too little history."},
-		"no result":     {[][]rules.QueryResult{{}}, "was not read"},
-		"no query":      {nil, "was not read"},
-		"an error":      {[][]rules.QueryResult{{{Err: rules.NewQueryError(rules.QueryResultPartial, "a store is down")}}}, "a store is down"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			rule, err := compare.NewRule(configWithLearnedCutoff())
-			if err != nil {
-				t.Fatal(err)
-			}
-			d := newTestDeployment()
-			d.OccurredAt = deployedAt.Add(9 * time.Minute)
-			e := rule.NewEvidence(d).(rules.EvidenceNeedingBaseline)
-			request, more := e.NextBaselineRequest()
-			if !more || request.InstantCount() != 1 || !request.From.Equal(deployedAt) || request.Queries[0].PromQLTemplate != "quantile" {
-				t.Fatalf("first request: %+v, %v", request, more)
-			}
-			e.LearnBaseline(test.results, nil)
-			if _, more = e.NextBaselineRequest(); more != (test.wantReason == "") {
-				t.Fatalf("has more requests: %v", more)
-			}
-			if test.wantReason == "" {
-				answerBaselineRequests(t, e, newSimulatedService(0.01, 300))
-			}
-			result := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(interval), slices.Concat(counts{4, 300}.queryResults(), counts{4, 300}.queryResults()))
-			if test.wantReason != "" {
-				if result.Verdict != rules.VerdictNoData || !strings.Contains(result.Reason, test.wantReason) {
-					t.Errorf("%+v", result)
-				}
-				return
-			}
-			if result.BadEvents != 2 || !strings.Contains(result.Reason, "requests slower than 0.5 s") {
-				t.Errorf("%+v", result)
-			}
-		})
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/promql"
-	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 const (
@@ -46,8 +45,7 @@ type historyPart uint8
 
 // The parts, in the order in which they are read.
 const (
-	historyCutoff historyPart = iota
-	historyLastHalfHour
+	historyLastHalfHour historyPart = iota
 	historyLastDay
 	historyRestOfWeek // only if the last day isn't enough
 	historyComplete
@@ -57,11 +55,7 @@ const (
 const rowsPerProbe = 37
 
 func newHistoryLoader(c *Config, d rules.Deployment) historyLoader {
-	h := historyLoader{config: c, service: d.Service, environment: d.Environment, end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), nextPart: historyLastHalfHour}
-	if c.learnsCutoff() {
-		h.nextPart = historyCutoff
-	}
-	return h
+	return historyLoader{config: c, service: d.Service, environment: d.Environment, end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay)}
 }
 
 func (h *historyLoader) wholeServiceArm() promql.ComparisonArm {
@@ -87,8 +81,6 @@ func (h *historyLoader) NextBaselineRequest() (rules.BaselineRequest, bool) {
 	to, step := h.roundedEnd(), h.rowDuration()
 	from := to.Add(-day)
 	switch h.nextPart {
-	case historyCutoff:
-		return rules.BaselineRequest{Queries: h.config.LearnedCutoff.BuildQueries(h.wholeServiceArm()), From: to, To: to, Step: h.config.evaluationInterval()}, true
 	case historyLastDay:
 	case historyRestOfWeek:
 		if from = to.Add(-7 * day); h.config.Rate == nil {
@@ -114,8 +106,6 @@ func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []
 	request, _ := h.NextBaselineRequest()
 	switch {
 	case h.isComplete():
-	case h.nextPart == historyCutoff:
-		h.learnCutoff(results)
 	case h.isProbing:
 		h.learnProbe(results)
 	case h.nextPart == historyLastHalfHour:
@@ -165,23 +155,6 @@ func areAllEmpty(results []rules.QueryResult) bool {
 }
 
 func lastItems[T any](items []T, n int) []T { return items[max(0, len(items)-n):] }
-
-func (h *historyLoader) learnCutoff(results [][]rules.QueryResult) {
-	h.nextPart = historyComplete
-	if len(results) == 0 || len(results[0]) == 0 {
-		h.missingReason = "The history was not read."
-		return
-	}
-	cutoff, isKnown, err := threshold.ReadSingleValueIfAny(results[0][0], "the quantile of the history")
-	switch {
-	case results[0][0].Err != nil:
-		h.missingReason = rules.DescribeQueryError(results[0][0].Err)
-	case err != nil || !isKnown || cutoff <= 0:
-		h.missingReason = noHistoryReason
-	default:
-		h.cutoff, h.nextPart = cutoff, historyLastHalfHour
-	}
-}
 
 // readRows returns the counts of each instant. They are missing where there is no data, and in the excluded periods.
 func (h *historyLoader) readRows(request rules.BaselineRequest, results [][]rules.QueryResult, excluded []rules.TimeRange) []eprocess.Counts {

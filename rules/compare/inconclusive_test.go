@@ -156,9 +156,7 @@ func TestRollbackTargetIsNotVerifiedWithoutRequests(t *testing.T) {
 		}
 	}
 	withCutoff := newTestConfig()
-	withCutoff.LearnedCutoff.BuildQueries = func(arm promql.ComparisonArm) []rules.Query {
-		return withCutoff.BuildQueries(arm, rules.Duration(interval))
-	}
+	withCutoff.LearnedCutoff.Quantile = 0.99
 	if result, _ := evaluateUntilBreach(newVerificationEvidence(t, withCutoff), 1, func(int) []counts { return []counts{{1, 100}, missingCounts} }); result.Verdict != rules.VerdictLowTraffic {
 		t.Errorf("with an unknown cutoff: %+v", result)
 	}

@@ -62,9 +62,7 @@ func (e *judge) Learn(past *picture.Past) {
 	for _, t := range e.tests() {
 		t.history.learnPast(past, nil)
 		for _, s := range t.referenceServices {
-			if !s.hasOwnQueries() {
-				s.learnPast(past.Related[picture.Relation{Service: s.name}])
-			}
+			s.learnPast(past.Related[picture.Relation{Service: s.name}])
 		}
 	}
 	e.learnParts(past)

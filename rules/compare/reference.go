@@ -16,7 +16,7 @@ import (
 // ReferenceRule is the rule that counts the events of a reference service.
 type ReferenceRule struct {
 	Service       string
-	Rule          rules.Rule // built with the interval and the Prometheus of the rule that uses it
+	Rule          rules.Rule // of the same kind, and built with the interval and the Prometheus of the rule that uses it
 	MissingReason string     // why there is no rule; empty: there is one
 }
 
@@ -38,10 +38,9 @@ func (r *Rule) WithReferenceServices(references []ReferenceRule) (*Rule, error) 
 // referenceService follows another service, to compare it with its own history.
 type referenceService struct {
 	eprocess.ReferenceService
-	name    string
-	history historyLoader
-	queries []rules.Query
-	mixedReference
+	name            string
+	history         historyLoader
+	queries         []rules.Query // empty if the rule has a picture
 	reader          countReader
 	startFilter     counting.CountsSinceDeploymentFilter
 	unusablePeriods rules.UnusableReferencePeriods
@@ -63,9 +62,6 @@ func (r *Rule) newReferenceServices(d rules.Deployment) (services []*referenceSe
 		s.startFilter = counting.CountsSinceDeploymentFilter{DeployedAt: d.OccurredAt, EvaluationInterval: rule.config.evaluationInterval()}
 		if s.unusableReason = rule.config.describeUnboundPlaceholder(s.history.wholeServiceArm()); s.unusableReason == "" {
 			s.queries = rule.config.evaluationQueries(s.history.wholeServiceArm())
-			if rule.config.Source != nil && r.config.Source == nil {
-				s.readAlone(of)
-			}
 			markOptional(s.queries)
 		}
 	}
@@ -78,12 +74,12 @@ func markOptional(queries []rules.Query) {
 	}
 }
 
+func (s *referenceService) isLearning() bool {
+	return len(s.queries) > 0 && s.unusableReason == "" && !s.history.isComplete()
+}
+
 // learnHistory gives the service up if a query failed at every instant.
 func (s *referenceService) learnHistory(results [][]rules.QueryResult) {
-	if s.alone != nil {
-		s.learnAlone(results)
-		return
-	}
 	for _, ofQuery := range results {
 		if !slices.ContainsFunc(ofQuery, func(r rules.QueryResult) bool { return r.Err == nil }) {
 			if s.unusableReason = "Its history was not read."; len(ofQuery) > 0 {
@@ -122,9 +118,6 @@ func (s *referenceService) estimateBaseline() {
 func (s *referenceService) addResults(at time.Time, of events) eprocess.Counts {
 	if s.lastSkipReason = s.unusableReason; s.unusableReason != "" {
 		return eprocess.MissingCounts
-	}
-	if s.alone != nil && of.err == nil {
-		of = s.history.config.eventsOf(&s.alone.Read(at, of.results).Whole)
 	}
 	counts, err := s.reader.readCounts(s.history.config, of, s.history.cutoff)
 	switch isFirstAfterGap := s.startFilter.UpdateAndCheckFirstAfterGap(at, err == nil); {

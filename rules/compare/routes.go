@@ -12,9 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
 
-// RouteSource is the type of Config.Routes.
-type RouteSource = routes.Source
-
 func (c *Config) judgesRoutes() bool {
 	return c.Routes != nil && c.Settings.JudgesRoutes && c.testsForHigherBadShare() && len(c.controlKinds(rules.Deployment{})) > 0
 }

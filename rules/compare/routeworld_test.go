@@ -192,7 +192,11 @@ func (w *routeWorld) bake(t *testing.T, length time.Duration) routeOutcome {
 
 func (w *routeWorld) run(t *testing.T, length time.Duration, start func(*compare.Rule, rules.Deployment) rules.Evidence) (o routeOutcome) {
 	t.Helper()
-	judge, scene := start(mustBuild(t, w.config), newTestDeployment()).(*adapter.Evidence).Judge, w.scene()
+	rule, err := compare.NewRule(w.config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	judge, scene := start(rule, newTestDeployment()).(*adapter.Evidence).Judge, w.scene()
 	judge.Learn(scene.Past())
 	for age := interval; age <= length && o.rolledBackAt == 0; age += interval {
 		all := []rules.Evaluation{judge.Judge(scene.Step(age, interval)).Limited()}

@@ -6,25 +6,19 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// source returns all that the rule wants in the picture of a deployment; nil: it needs none.
+// source returns all that the rule wants in the picture of a deployment.
 func (r *Rule) source(d rules.Deployment) *read.Source {
 	c := &r.config
 	s := c.baseSource()
-	if s == nil {
-		return nil
-	}
 	s.Divides, s.By = c.judgesRoutes() || c.Distribution != nil, c.Settings.By
 	s.ReadsStarts = c.followsStarts() && c.Settings.WarmUpSource == rules.WarmUpFromStarts
 	_, controls, _ := c.findComparisons(d)
 	s.Controls = kindsOf(controls)
-	if c.Source == nil {
-		return s
-	}
 	if r.learnedCutoffConfig != nil {
 		s.WeekNeeds = append(s.WeekNeeds, r.learnedCutoffConfig.needsWeek)
 	}
 	for _, reference := range r.newReferenceServices(d) {
-		if reference.unusableReason == "" && !reference.hasOwnQueries() {
+		if reference.unusableReason == "" {
 			s.Related = append(s.Related, read.Related{Relation: picture.Relation{Service: reference.name}, Source: *reference.history.config.baseSource()})
 		}
 	}
@@ -39,9 +33,6 @@ func kindsOf(controls []queriedControl) (kinds []rules.ControlGroupKind) {
 }
 
 func (c *Config) baseSource() *read.Source {
-	if c.Source == nil {
-		return c.sourceOfParts()
-	}
 	s := *c.Source
 	s.CanaryLabel = c.Settings.Canary.Label
 	s.WeekNeeds = []func(*picture.Past) picture.Measure{c.needsWeek}

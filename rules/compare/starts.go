@@ -8,7 +8,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/internal/warmup"
 )
 
 // fleet tells the tests of the sum how instances usually start, and which are cold now.
@@ -22,13 +21,13 @@ type fleet struct {
 func (f *fleet) hasMean() bool { return len(f.Counters) > len(f.measured) }
 
 func (c *Config) followsStarts() bool {
-	canTell := c.Distribution != nil || c.Starts != nil || c.Source != nil && c.measure() == picture.Errors
+	canTell := c.Distribution != nil || c.Source != nil && c.measure() == picture.Errors
 	return canTell && c.Settings.WarmUpSource != "" && c.Settings.WarmUpDuration > 0 && c.testsForHigherBadShare()
 }
 
 // countsOutsideInstances is true if the rule also counts events that no instance does. Then no start is known to be clean.
 func (c *Config) countsOutsideInstances() bool {
-	return c.Starts != nil && c.Starts.IsPartial || c.Source != nil && c.Source.Failures != nil && c.Source.Failures.AtCallers != nil
+	return c.Source != nil && c.Source.Failures != nil && c.Source.Failures.AtCallers != nil
 }
 
 // learnStarts gives a test without a tally of its own the habit of the mean.
@@ -69,16 +68,13 @@ func (e *judge) newFleet() *fleet {
 		f.measured = append(f.measured, t)
 		f.Counters = append(f.Counters, tally)
 	}
-	switch {
-	case e.Distribution != nil:
+	if e.Distribution != nil {
 		for _, t := range e.tests() {
 			if edge := cmp.Or(t.history.cutoff, t.Distribution.FixedCutoff); edge > 0 && !t.history.isCutoffUnknown() {
 				add(t, course.CountSlowerThan(edge))
 			}
 		}
-	case e.Starts != nil && !e.countsFailuresByRoute():
-		add(e.atPlanCutoff, warmup.TallyOf(e.Starts.Measures[0]))
-	default:
+	} else {
 		add(e.atPlanCutoff, course.CountFailures)
 	}
 	if e.shift != nil && e.shift.UsualMean() > 0 {

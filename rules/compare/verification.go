@@ -42,8 +42,7 @@ func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	case c.Source == nil:
 		return r.newQueriedVerification(d)
 	}
-	source := r.source(d)
-	return withQueriedReferences(adapter.NewEvidence(*source, d, r.newVerification(d)), r.newReferenceServices(d))
+	return adapter.NewEvidence(*r.source(d), d, r.newVerification(d))
 }
 
 func (r *Rule) newVerification(d rules.Deployment) *verification {

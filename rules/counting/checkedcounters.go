@@ -11,26 +11,11 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-// EventCounters count bad events and all events, and notice when the metrics can't be counted that way. A
+// EventCounters notice when the metrics of bad events and of all events can't be counted. A
 // wrong label would otherwise look like a service without errors.
 type EventCounters struct {
-	Scope         promql.SeriesScope
 	BadSelector   *promql.Selector // the option errors
 	TotalSelector *promql.Selector // the option requests
-}
-
-// BuildExprs returns the queries for bad events, all events, and examples of all events. The examples replace
-// the number of series that the baseline asks for, so that checks need no query of their own. The count
-// of all events has no check in it, so that other rules share it.
-//
-// Deprecated: Build a rule with errorrate.Options instead.
-func (c EventCounters) BuildExprs(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
-	bad, total := c.Scope.SeriesOfArm(c.BadSelector, arm), c.Scope.SeriesOfArm(c.TotalSelector, arm)
-	presence := promql.Expr{Template: total.SeriesCountExpr()}
-	if !arm.SelectsAllVersions {
-		presence = c.Scope.WithNegativeResets(promql.Expr{Template: total.ExampleSeriesExpr(c.exampleGroupingLabels())}, c.TotalSelector, arm)
-	}
-	return []promql.Expr{bad.SummedIncrease(step), total.SummedIncrease(step), presence}
 }
 
 // httpStatusLabels are where well-known instrumentations keep the HTTP status.
@@ -38,12 +23,6 @@ var httpStatusLabels = []string{"code", "http_response_status_code", "http_statu
 
 // HTTPStatusLabels returns where well-known instrumentations keep the HTTP status.
 func HTTPStatusLabels() []string { return slices.Clone(httpStatusLabels) }
-
-func (c EventCounters) exampleGroupingLabels() []string {
-	names := append(HTTPStatusLabels(), c.labelsRequiredOfTotal()...)
-	slices.Sort(names)
-	return slices.Compact(names)
-}
 
 // labelsRequiredOfTotal returns the labels that errors needs requests to have. There are none if errors have a
 // metric of their own.
@@ -60,8 +39,8 @@ var recordedRateNamePattern = regexp.MustCompile(`:(\w+_)?(i?rate|increase)(_?\d
 // IsRecordedRateName reports whether a metric is named like a recorded rate.
 func IsRecordedRateName(metric string) bool { return recordedRateNamePattern.MatchString(metric) }
 
-// CheckMetrics returns a *rules.QueryError (QueryWrongMetric) if the results of BuildExprs show that the plan
-// selects the wrong series.
+// CheckMetrics returns a *rules.QueryError (QueryWrongMetric) if the results for bad events, all events and examples
+// of all events show that the plan selects the wrong series.
 func (c EventCounters) CheckMetrics(got []rules.QueryResult) error {
 	for _, metric := range []string{c.TotalSelector.MetricName(), c.BadSelector.MetricName()} {
 		if IsRecordedRateName(metric) {
@@ -81,7 +60,7 @@ func (c EventCounters) CheckMetrics(got []rules.QueryResult) error {
 	return c.checkErrorsCanBeSelected(examples)
 }
 
-// CheckIsCounter reads the result of promql.SeriesScope.WithNegativeResets.
+// CheckIsCounter takes a negative sample without labels for the number of resets.
 func CheckIsCounter(samples []rules.Sample, metric string) error {
 	for _, s := range samples {
 		if s.Value < 0 && len(s.Labels) == 0 {

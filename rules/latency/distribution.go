@@ -21,10 +21,9 @@ func (o *Options) newDistribution(c compare.Config, limit float64) *compare.Dist
 		return nil
 	}
 	source := shift.Source{
-		Scope: c.Scope, Selector: c.Selectors[0], PrometheusName: s.PrometheusName, UnitsPerSecond: perSecond,
-		Quantile: o.Quantile, Factor: cmp.Or(s.RegressionMargin.Factor, rules.DefaultRegressionMargin.Factor),
+		UnitsPerSecond: perSecond, Quantile: o.Quantile, Factor: cmp.Or(s.RegressionMargin.Factor, rules.DefaultRegressionMargin.Factor),
 	}
-	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64, _ bool) {
+	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64) {
 		reader := edgeReader{edge: edge, limit: limit, isPlanCutoff: c.LearnedCutoff.Quantile == 0}
 		c.Observe, c.SymptomVerb, c.LearnedCutoff.DescribeSymptom = reader.read, "take longer than "+guard.FormatEdge(edge), nil
 	}}

@@ -30,14 +30,6 @@ func (s Series) OverTimeExpr(function string, span rules.Duration) string {
 	return fmt.Sprintf("%s(%s[%s]%s)%s", function, s.selector, span, formatOffsetModifier(s.timeOffset), s.versionFilterSetOperators)
 }
 
-// ScrapedWithin leaves out series without a recent sample. Without a staleness marker, Prometheus repeats the last one for 5m.
-//
-// Deprecated: No built-in rule needs it any more.
-func (s Series) ScrapedWithin(span rules.Duration) Series {
-	s.versionFilterSetOperators += fmt.Sprintf(" and count_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset))
-	return s
-}
-
 // Parts returns the selector, and the set operators that narrow it to a version, if it needs any.
 func (s Series) Parts() (selector *Selector, filter string) {
 	return s.selector, s.versionFilterSetOperators

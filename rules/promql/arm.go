@@ -15,11 +15,6 @@ type ComparisonArm struct {
 	isPreviousVersion bool
 }
 
-// IsPreviousVersion reports whether this is the arm of the version that the deployment replaces.
-//
-// Deprecated: No built-in rule needs it any more.
-func (a ComparisonArm) IsPreviousVersion() bool { return a.isPreviousVersion }
-
 // DeployedVersionArm is the arm of the new version.
 func DeployedVersionArm(d rules.Deployment) ComparisonArm { return ComparisonArm{Deployment: d} }
 
@@ -104,15 +99,6 @@ func (s SeriesScope) ToggleOffUsersArm(d rules.Deployment, selectors ...*Selecto
 
 // SeriesOfArm returns the arm's series.
 func (s SeriesScope) SeriesOfArm(selector *Selector, a ComparisonArm) Series {
-	series := s.ownSeriesOfArm(selector, a)
-	if selector.other != nil {
-		series.other = new(s.ownSeriesOfArm(selector.other, a))
-		series.other.isOther = true
-	}
-	return series
-}
-
-func (s SeriesScope) ownSeriesOfArm(selector *Selector, a ComparisonArm) Series {
 	if a.SelectsAllVersions {
 		return Series{selector: s.ofService(selector), timeOffset: a.TimeOffset, ignoresRenames: true}
 	}

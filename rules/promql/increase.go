@@ -23,37 +23,13 @@ type Series struct {
 	selector                  *Selector
 	versionFilterSetOperators string         // PromQL set operators that select the version
 	timeOffset                rules.Duration // how long before the evaluation
-	lastValueLookback         string         // how old the last value may be; empty: Prometheus' default
 	// ignoresRenames saves the server the search for renamed series. A baseline has thousands of instants, and
 	// leaves out short spikes.
-	ignoresRenames    bool
-	isNativeHistogram bool    // its observations are counted
-	other             *Series // see Selector.Or
-	isOther           bool
+	ignoresRenames bool
 }
 
-// WithSeriesEndedInLastDay includes series that ended in the last day. Scanners, for example, only
-// export images that run.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (s Series) WithSeriesEndedInLastDay() Series {
-	s.lastValueLookback = "1d"
-	return s
-}
-
-// Ago returns the series as they were that much earlier.
-func (s Series) Ago(span rules.Duration) Series {
-	s.timeOffset += span
-	return s
-}
-
-func (s Series) valuesExpr() string { return s.unite(Series.ownValuesExpr) }
-
-func (s Series) ownValuesExpr() string {
-	if s.lastValueLookback == "" {
-		return s.selector.String() + formatOffsetModifier(s.timeOffset) + s.versionFilterSetOperators
-	}
-	return s.lastValueExpr(s.lastValueLookback, 0) + s.versionFilterSetOperators
+func (s Series) valuesExpr() string {
+	return s.selector.String() + formatOffsetModifier(s.timeOffset) + s.versionFilterSetOperators
 }
 
 // SummedIncreaseExpr returns the exact increase over the interval, summed over all series. A new or reset
@@ -64,13 +40,11 @@ func (s Series) SummedIncreaseExpr(interval rules.Duration) string {
 }
 
 func (s Series) increaseExpr(interval rules.Duration) string {
-	increase := s.unite(func(s Series) string {
-		return s.appendVersionFilterSetOperators(s.newCounterIncreaseBuilder().increaseExpr(interval))
-	})
+	increase := s.appendVersionFilterSetOperators(s.counterIncreaseExpr(interval))
 	if s.ignoresRenames {
 		return increase
 	}
-	return increase + " or " + s.unite(func(s Series) string { return s.renamedSeriesCorrectionExpr(interval) })
+	return increase + " or " + s.renamedSeriesCorrectionExpr(interval)
 }
 
 // renamedSeriesCorrectionExpr returns minus what series had counted before they got other labels, by instance. Argo Rollouts,
@@ -82,11 +56,7 @@ func (s Series) increaseExpr(interval rules.Duration) string {
 func (s Series) renamedSeriesCorrectionExpr(interval rules.Duration) string {
 	ended := fmt.Sprintf("%s and (%s) unless (%s)", s.lastValueExpr(maxLastValueAge, 0), s.lastScrapedSeriesExpr(interval), s.lastScrapedSeriesExpr(0))
 	born := s.appendVersionFilterSetOperators(fmt.Sprintf("%s%s unless %s%s", s.selector, formatOffsetModifier(s.timeOffset), s.selector.withProbes(), formatOffsetModifier(s.timeOffset+interval)))
-	mark := "yes"
-	if s.isOther {
-		mark = "too"
-	}
-	return fmt.Sprintf(`label_replace(-(sum by (%[1]s) (%[2]s) <= sum by (%[1]s) (%[3]s)) unless on (%[1]s) vector(0), "renamed", %[4]q, "", "")`, instanceLabel, ended, born, mark)
+	return fmt.Sprintf(`label_replace(-(sum by (%[1]s) (%[2]s) <= sum by (%[1]s) (%[3]s)) unless on (%[1]s) vector(0), "renamed", "yes", "", "")`, instanceLabel, ended, born)
 }
 
 // lastScrapedSeriesExpr returns the series that the last scrape of their instance had, at the given time ago. The
@@ -94,10 +64,6 @@ func (s Series) renamedSeriesCorrectionExpr(interval rules.Duration) string {
 func (s Series) lastScrapedSeriesExpr(ago rules.Duration) string {
 	scrapedAt := fmt.Sprintf("timestamp(%s%s)", s.selector.withProbes(), formatOffsetModifier(s.timeOffset+ago))
 	return fmt.Sprintf("%s == on (%s) group_left () max by (%s) (%s)", scrapedAt, instanceLabel, instanceLabel, scrapedAt)
-}
-
-func (s Series) newCounterIncreaseBuilder() counterIncreaseBuilder {
-	return counterIncreaseBuilder{valueExprAt: s.lastValueExpr, totalCountExprAt: s.withProbes().lastValueExpr, resetThresholdExpr: "0"}
 }
 
 // SeriesCountExpr returns the number of series.
@@ -111,12 +77,9 @@ func (s Series) SeriesCountTimesIntervalExpr(interval rules.Duration) string {
 // SumExpr returns the sum of the series' values.
 func (s Series) SumExpr() string { return fmt.Sprintf("sum(%s)", s.valuesExpr()) }
 
-// valueExprFunc returns PromQL for the last value of each series within the span that ended the
-// given time ago.
-type valueExprFunc func(span string, ago rules.Duration) string
-
+// lastValueExpr returns the last value of each series within the span that ended the given time ago.
 func (s Series) lastValueExpr(span string, ago rules.Duration) string {
-	return s.eventCountExpr(fmt.Sprintf("last_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset+ago)))
+	return fmt.Sprintf("last_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset+ago))
 }
 
 func formatOffsetModifier(ago rules.Duration) string {
@@ -126,31 +89,14 @@ func formatOffsetModifier(ago rules.Duration) string {
 	return " offset " + ago.String()
 }
 
-// counterIncreaseBuilder builds the increase of a counter, a bucket or a part of a histogram.
-type counterIncreaseBuilder struct {
-	valueExprAt          valueExprFunc
-	totalCountExprAt     valueExprFunc // counts all events, and shows if a series is new or was reset
-	vectorMatchingClause string        // matches a value with its total: " ignoring (le)"; optional
-	resetThresholdExpr   string        // below it, a series was reset
-}
-
-func (c counterIncreaseBuilder) increaseExpr(interval rules.Duration) string {
-	now, before := c.valueExprAt(maxLastValueAge, 0), c.valueExprAt(maxLastValueAge, interval)
-	return fmt.Sprintf("((%s - %s) >= %s%s) or (%s unless%s %s)", now, before, c.resetThresholdExpr, c.resetExclusionClause(interval), now, c.vectorMatchingClause, c.reappearedSeriesExpr(interval))
-}
-
-// resetExclusionClause returns set operators that remove a value whose total was reset. The value
-// itself may already be higher than before the reset.
-func (c counterIncreaseBuilder) resetExclusionClause(interval rules.Duration) string {
-	if c.vectorMatchingClause == "" && c.resetThresholdExpr == "0" {
-		return ""
-	}
-	return fmt.Sprintf(" and%s (%s - %s) >= 0", c.vectorMatchingClause, c.totalCountExprAt(maxLastValueAge, 0), c.totalCountExprAt(maxLastValueAge, interval))
+func (s Series) counterIncreaseExpr(interval rules.Duration) string {
+	now, before := s.lastValueExpr(maxLastValueAge, 0), s.lastValueExpr(maxLastValueAge, interval)
+	return fmt.Sprintf("((%s - %s) >= 0) or (%s unless %s)", now, before, now, s.withProbes().reappearedSeriesExpr(interval))
 }
 
 // reappearedSeriesExpr returns the series that came back after a gap and were not reset.
-func (c counterIncreaseBuilder) reappearedSeriesExpr(interval rules.Duration) string {
-	return fmt.Sprintf("(%s >= %s unless %s)", c.totalCountExprAt(maxLastValueAge, 0), c.totalCountExprAt(reappearedSeriesLookback, interval), c.totalCountExprAt(maxLastValueAge, interval))
+func (s Series) reappearedSeriesExpr(interval rules.Duration) string {
+	return fmt.Sprintf("(%s >= %s unless %s)", s.lastValueExpr(maxLastValueAge, 0), s.lastValueExpr(reappearedSeriesLookback, interval), s.lastValueExpr(maxLastValueAge, interval))
 }
 
 func (s Series) appendVersionFilterSetOperators(expr string) string {
@@ -158,12 +104,4 @@ func (s Series) appendVersionFilterSetOperators(expr string) string {
 		return expr
 	}
 	return "(" + expr + ")" + s.versionFilterSetOperators
-}
-
-// OldestTimestampAgeExpr returns the age in seconds of the oldest value, for series whose values are Unix
-// times.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (s Series) OldestTimestampAgeExpr() string {
-	return fmt.Sprintf("time() - min(%s)", s.valuesExpr())
 }

@@ -56,27 +56,6 @@ func (s SeriesScope) seriesOfOtherVersions(selector *Selector, d rules.Deploymen
 	return s.SeriesOfDeployment(selector, other.Deployment)
 }
 
-// BucketIncreaseByInstanceExpr is SummedBucketIncreaseExpr by instance and le.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (h HistogramSeries) BucketIncreaseByInstanceExpr(span rules.Duration) string {
-	return fmt.Sprintf("sum by (%s, le, vmrange) (%s)", instanceLabel, h.bucketIncreaseExpr(span))
-}
-
-// NativeIncreaseByInstanceExpr is SummedNativeIncreaseExpr by instance.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (h HistogramSeries) NativeIncreaseByInstanceExpr(span rules.Duration) string {
-	return fmt.Sprintf("sum by (%s) (%s)", instanceLabel, h.nativeIncreaseExpr(span))
-}
-
-// WithinLimitIncreaseByInstanceExpr is SummedNativeWithinLimitIncreaseExpr by instance.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (h HistogramSeries) WithinLimitIncreaseByInstanceExpr(limit float64, span rules.Duration) string {
-	return fmt.Sprintf("sum by (%s) (%s)", instanceLabel, h.nativeWithinLimitIncreaseExpr(limit, span))
-}
-
 // InstanceNameOfSample returns the label instance, which is unique for each scraped target.
 func InstanceNameOfSample(s rules.Sample) string { return s.Labels[instanceLabel] }
 

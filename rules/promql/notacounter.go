@@ -1,7 +1,6 @@
 package promql
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,26 +12,6 @@ import (
 // because Kubernetes waits longer each time, up to 5 minutes. A gauge, a recorded rate, or several processes
 // behind one address fall far more often.
 const MaxResetsInHalfAnHour = 12
-
-// WithNegativeResets adds a sample without labels to a result with labels, if a series of the service falls too
-// often for a counter: minus the number of falls in the last half an hour. That includes other versions and the time
-// before the deployment, so that it is known at the first evaluation. The arm of the previous version leaves the check out,
-// because it would read the same series.
-//
-// Deprecated: No built-in rule needs it any more.
-func (s SeriesScope) WithNegativeResets(e Expr, selector *Selector, a ComparisonArm) Expr {
-	whole := s.ofService(selector)
-	if a.isPreviousVersion && !whole.SelectsPlaceholderValue("version") {
-		return e
-	}
-	whole = whole.withProbes()
-	often := fmt.Sprintf("resets(%s[30m]) > %d", s.ofService(selector), MaxResetsInHalfAnHour)
-	// A crash loop ends with its version, and scrapes fail while it lasts.
-	noCrashLoop := fmt.Sprintf("resets(%s[2m]) > 0 unless on (%s) resets(%s[30m]) > 2", whole, instanceLabel, whole.WithMetricName("up"))
-	e.Shortcut = fmt.Sprintf("max(%s) * +Inf or %s", often, cmp.Or(e.Shortcut, e.Template))
-	e.Template = fmt.Sprintf("-max(%s and %s) or %s", often, noCrashLoop, e.Template)
-	return e
-}
 
 // ExampleSeriesExpr returns one series, with all its labels, for each combination of values of the named ones.
 func (s Series) ExampleSeriesExpr(labelNames []string) string {

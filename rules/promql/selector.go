@@ -19,7 +19,6 @@ type Selector struct {
 	matchers   []*labels.Matcher // without the name's
 	// probeMatchers leave probes out. Only a SeriesScope adds them.
 	probeMatchers []*labels.Matcher
-	other         *Selector // see Or
 
 	printOnce sync.Once // a query has a selector up to 15 times
 	text      string

@@ -29,19 +29,5 @@ func (s Series) infinityIfPresentExpr() string {
 
 // SummedIncrease is SummedIncreaseExpr with a shortcut, which reads each series 3 times instead of 15.
 func (s Series) SummedIncrease(interval rules.Duration) Expr {
-	return Expr{s.SummedIncreaseExpr(interval), fmt.Sprintf("sum(%s)", s.unite(func(s Series) string { return s.steadyIncreaseExpr(interval) }))}
-}
-
-// SummedBucketIncrease is SummedBucketIncreaseExpr with a shortcut.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (h HistogramSeries) SummedBucketIncrease(interval rules.Duration) Expr {
-	return Expr{h.SummedBucketIncreaseExpr(interval), fmt.Sprintf("sum by (le, vmrange) (%s)", h.classicBucketSeries.steadyIncreaseExpr(interval))}
-}
-
-// SkippedUnlessNative gives a template about the native histogram the shortcut that there is none.
-//
-// Deprecated: No rule of Bakewatch sends this query anymore.
-func (h HistogramSeries) SkippedUnlessNative(template string) Expr {
-	return Expr{template, fmt.Sprintf("sum(%s)", h.nativeSeries.appendVersionFilterSetOperators(h.nativeSeries.infinityIfPresentExpr()))}
+	return Expr{s.SummedIncreaseExpr(interval), fmt.Sprintf("sum(%s)", s.steadyIncreaseExpr(interval))}
 }

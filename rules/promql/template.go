@@ -142,14 +142,6 @@ func (t *Template) String() string {
 	return escapeUnicodeReplacementChars(t.parsedExpr.String())
 }
 
-// ScalarExpr returns the template as a scalar, which is NaN unless there is exactly one value.
-func (t *Template) ScalarExpr() string {
-	if t.parsedExpr.Type() == parser.ValueTypeScalar {
-		return "(" + t.String() + ")"
-	}
-	return "scalar(" + t.String() + ")"
-}
-
 // DivisorExpr returns what the template divides by, or "" if it isn't a division.
 func (t *Template) DivisorExpr() string {
 	t.parsedExprMu.Lock()

@@ -156,3 +156,5 @@ func compareVersions(versions []rules.SeenVersion, tolerance time.Duration) []ru
 	}
 	return versions
 }
+
+func roundToSeconds(d time.Duration) rules.Duration { return rules.Duration(d.Round(time.Second)) }

@@ -25,7 +25,7 @@ func withOneUnattendedRollbackPerDay(p *rules.Plan) {
 }
 
 func (s *ownerHarness) budgetCharges() (all []watcher.RollbackBudgetCharge) {
-	entries, _ := s.journal.ReadEntriesToRebuildLane(s.t.Context(), loop.BudgetJournalLaneID)
+	entries, _ := s.journal.ReadEntriesToRebuildLane(s.t.Context(), watcher.BudgetJournalLaneID)
 	for _, e := range entries {
 		all = append(all, *e.BudgetCharge)
 	}

@@ -253,10 +253,10 @@ func TestOwnerRunsOnceAndRefusesCallsAfterStop(t *testing.T) {
 		}
 		r.stopAndWait()
 		d := rules.Deployment{EventID: "x", Service: "checkout", Environment: "production", Version: "1"}
-		if err := r.SubmitDeploymentEvent(s.t.Context(), d); !errors.Is(err, loop.ErrNotActive) {
+		if err := r.SubmitDeploymentEvent(s.t.Context(), d); !errors.Is(err, watcher.ErrNotActive) {
 			t.Errorf("announced: %v", err)
 		}
-		if _, err := r.ListLanes(s.t.Context()); !errors.Is(err, loop.ErrNotActive) {
+		if _, err := r.ListLanes(s.t.Context()); !errors.Is(err, watcher.ErrNotActive) {
 			t.Errorf("listed: %v", err)
 		}
 	})
@@ -371,7 +371,7 @@ func TestRollbackOfOtherReplicaIsTakenOverOnlyAfterItsTimeout(t *testing.T) {
 
 func TestPermanentAppendConflictReturnsError(t *testing.T) {
 	runOwnerTest(t, &fakeServiceAndPrometheus{}, watchertest.NewPlan(), func(s *ownerHarness) {
-		s.journal.setAppendError(loop.ErrJournalConflict)
+		s.journal.setAppendError(watcher.ErrJournalConflict)
 		if err := s.replicas[0].SubmitDeploymentEvent(s.t.Context(), rules.Deployment{EventID: "x", Service: "checkout", Environment: "production", Version: "1"}); err == nil {
 			t.Error("an event was accepted that is not in the journal")
 		}

@@ -75,7 +75,7 @@ func (m *memoryJournal) appendWithoutDelay(e watcher.Entry) (watcher.Entry, erro
 		}
 	}
 	if last != e.Seq {
-		return e, loop.ErrJournalConflict
+		return e, watcher.ErrJournalConflict
 	}
 	text, err := json.Marshal(e)
 	if err != nil {
@@ -392,7 +392,7 @@ func (s *ownerHarness) deployAndAnnounce(version string, changes ...func(*rules.
 	s.Unlock()
 	for _, r := range s.replicas {
 		err := r.SubmitDeploymentEvent(s.t.Context(), d)
-		if err != nil && !errors.Is(err, loop.ErrNotActive) {
+		if err != nil && !errors.Is(err, watcher.ErrNotActive) {
 			s.t.Fatal(err)
 		}
 	}

@@ -91,7 +91,7 @@ func TestDamagedChargeIsReportedWhileItCounts(t *testing.T) {
 			return &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: watchertest.Minutes(1)}
 		}
 	}}, func(s *ownerHarness) {
-		s.journal.AppendIfLaneUnchanged(s.t.Context(), watcher.Entry{Lane: loop.BudgetJournalLaneID, Kind: watcher.EntryBudgetCharged, At: time.Now()})
+		s.journal.AppendIfLaneUnchanged(s.t.Context(), watcher.Entry{Lane: watcher.BudgetJournalLaneID, Kind: watcher.EntryBudgetCharged, At: time.Now()})
 		s.restartLastReplica()
 		during := s.replicas[1].JournalProblems()
 		s.advanceFakeTime(2 * time.Minute)

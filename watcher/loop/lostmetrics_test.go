@@ -208,7 +208,7 @@ type busySampler struct {
 	timePerQuery time.Duration
 }
 
-func (s busySampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+func (s busySampler) StreamResults(ctx context.Context, stream rules.QueryStream) {
 	var hanging []int
 	for i, q := range stream.Queries {
 		if stream.Step != 0 && q.PlaceholderValues["service"] != "hanging-0" {

@@ -135,7 +135,7 @@ type spreadingSampler struct {
 	delayOfLast time.Duration
 }
 
-func (s spreadingSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+func (s spreadingSampler) StreamResults(ctx context.Context, stream rules.QueryStream) {
 	isOfLast := func(q rules.CompactQuery) bool { return q.PlaceholderValues["service"] == "last0" }
 	for _, isLast := range []bool{false, true} {
 		var queries []rules.Query
@@ -191,7 +191,7 @@ type lateSampler struct {
 	delay time.Duration
 }
 
-func (s lateSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+func (s lateSampler) StreamResults(ctx context.Context, stream rules.QueryStream) {
 	<-time.After(s.delay)
 	s.spreadingSampler.StreamResults(ctx, stream)
 }
@@ -349,7 +349,7 @@ type sizeRecordingSampler struct {
 	sizes chan int
 }
 
-func (s sizeRecordingSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+func (s sizeRecordingSampler) StreamResults(ctx context.Context, stream rules.QueryStream) {
 	s.sizes <- len(stream.Queries)
 	s.spreadingSampler.StreamResults(ctx, stream)
 }

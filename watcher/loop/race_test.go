@@ -13,7 +13,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
@@ -113,7 +112,7 @@ func (s *ownerHarness) announceToReplicaInBackground(r *replica, version string)
 	}
 	go func() {
 		for {
-			if err := r.SubmitDeploymentEvent(s.t.Context(), d); err == nil || errors.Is(err, loop.ErrNotActive) {
+			if err := r.SubmitDeploymentEvent(s.t.Context(), d); err == nil || errors.Is(err, watcher.ErrNotActive) {
 				return
 			}
 			<-time.After(time.Second)

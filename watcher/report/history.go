@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"iter"
 	"maps"
 	"slices"
 	"sort"
@@ -85,11 +84,6 @@ func (h *History) limitBytes() {
 		h.overflowedAt = h.beginsAt
 	}
 }
-
-// ShareLanes does nothing.
-//
-// Deprecated: A history keeps its own lanes.
-func (h *History) ShareLanes(iter.Seq[*watcher.Lane]) {}
 
 // ForgetBefore drops older releases, and lanes without a newer entry.
 func (h *History) ForgetBefore(t time.Time) {

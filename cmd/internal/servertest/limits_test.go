@@ -70,7 +70,12 @@ func checkComparisonOfManyServices(t *testing.T, server *prometheus.Sampler) {
 	for _, got := range results {
 		must(t, got.Err)
 	}
-	worse := servicehealth.ServicesThatGotWorse(comparison.ReadChanges(results), 0.3, func(string) bool { return false }) //nolint:staticcheck // other programs still send its queries
+	var worse []string
+	for _, change := range comparison.ReadChanges(results) {
+		if change.GotWorse(0.3) {
+			worse = append(worse, change.Service)
+		}
+	}
 	if slices.Sort(worse); !slices.Equal(slices.Compact(worse), []string{"mail-eu", "shop-v1"}) {
 		t.Errorf("these got worse: %q", worse)
 	}

@@ -2,13 +2,11 @@ package dashboard
 
 import (
 	"cmp"
-	"iter"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/record"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -51,27 +49,6 @@ func (h *History) MarkCaughtUp() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.isCaughtUp = true
-}
-
-// ShareLanes does nothing.
-//
-// Deprecated: A history keeps its own lanes.
-func (h *History) ShareLanes(iter.Seq[*watcher.Lane]) {}
-
-// ForgetBefore drops old releases, and old watches from the rules' records.
-func (h *History) ForgetBefore(releases, records time.Time) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.releases.ForgetBefore(releases)
-	h.records.ForgetBefore(records)
-}
-
-// SumDegradedTime is that of report.History, and unknown until the old entries have been added.
-func (h *History) SumDegradedTime(lane rules.LaneID, since time.Time) (sum time.Duration, isKnown bool) {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	sum, isKnown = h.releases.SumDegradedTime(lane, since)
-	return sum, isKnown && h.isCaughtUp
 }
 
 // Read calls read, which must copy what it keeps. It doesn't until the old entries have been added.

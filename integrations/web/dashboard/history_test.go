@@ -95,9 +95,6 @@ func TestPagesShowNoFiguresWhileTheJournalIsBeingRead(t *testing.T) {
 	h.expectPage("/releases.csv", "try again")
 	h.History.MarkCaughtUp()
 	h.expectPage("/plans", "It is breached above 1%.", "0 of 1")
-	h.History.ForgetBefore(h.now.Add(time.Hour), h.now.Add(time.Hour))
-	h.expectPage("/plans", "No deployment in the last")
-	h.expectPage("/services", "Not deployed yet")
 }
 
 func TestPagesWithoutHistorySayWhatToDo(t *testing.T) {

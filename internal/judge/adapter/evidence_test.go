@@ -26,7 +26,7 @@ func (*doubter) Judge(*picture.Step) guard.Finding {
 func TestRuleThatIsUsedAloneHasOnlyThePowerThatItsDoubtsLeave(t *testing.T) {
 	d, rule := rules.Deployment{Service: "shop", OccurredAt: time.Unix(1e9, 0)}, &doubter{}
 	source := read.NewSource(&rules.RuleSettings{EvaluationInterval: rules.Duration(time.Minute)}, promql.SeriesScope{})
-	source.Requests = read.SelectorIn("requests_total")
+	source.Requests, _ = promql.ParseSelector("requests_total")
 	e := NewEvidence(source, d, rule)
 	for _, age := range []time.Duration{time.Minute, 2 * time.Minute} {
 		got := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(age), make([]rules.QueryResult, len(source.Queries(d))))

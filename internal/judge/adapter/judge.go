@@ -1,4 +1,4 @@
-// Package adapter says what a rule of the picture does, and makes it a rules.Rule for other programs.
+// Package adapter says what a rule of the picture does, and makes it a rules.Rule.
 //
 // Start reading at Judge.
 package adapter

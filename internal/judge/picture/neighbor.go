@@ -2,7 +2,7 @@ package picture
 
 import "time"
 
-// Neighbor is another service of the environment, now and before some trouble began. Package servicehealth offers it to other programs.
+// Neighbor is another service of the environment, now and before some trouble began.
 type Neighbor struct {
 	Name string
 
@@ -67,16 +67,4 @@ func (c Change) GotWorse(errorShare float64) bool {
 		rise = min(rise, max(rise/10, errorShare/2))
 	}
 	return c.Now.Sum >= minFailedRequests && now-before >= max(rise, minPartOfOwnRise*errorShare) && now >= minFactor*before
-}
-
-// LostMostInstances reports whether half of the service's instances, or more, went down or keep restarting.
-func (c Change) LostMostInstances() bool {
-	return c.Measure == InstancesUp && c.GotWorse(0) && c.Now.Mean() >= 0.5
-}
-
-// LostTraffic reports whether the service was busy before the trouble, and whether it has lost most of those requests.
-func (c Change) LostTraffic() (wasBusy, hasLost bool) {
-	expected := c.Before.Count * (float64(c.Now.Span) / float64(c.Before.Span))
-	wasBusy = c.Measure != InstancesUp && expected >= minRequests
-	return wasBusy, wasBusy && c.Now.Count < expected/3
 }

@@ -2,30 +2,11 @@ package read
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
-
-	"github.com/prometheus/prometheus/model/labels"
-	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/promql"
 )
-
-// SelectorIn returns the first selector of a query, for another program that names a counter in that way. It is nil if there is none.
-func SelectorIn(query string) (first *promql.Selector) {
-	expr, err := parser.NewParser(parser.Options{}).ParseExpr(query)
-	if err != nil {
-		return nil
-	}
-	if all := parser.ExtractSelectors(expr); len(all) > 0 {
-		plain := slices.DeleteFunc(all[0], func(m *labels.Matcher) bool { return strings.HasPrefix(m.Value, "$pods_") })
-		first, _ = promql.ParseSelector((&parser.VectorSelector{LabelMatchers: plain}).String())
-	}
-	return first
-}
 
 // Queries returns those of a rule that is used alone.
 func (s *Source) Queries(d rules.Deployment) []rules.Query { return NewAlone(*s, d).FirstQueries() }
@@ -48,11 +29,6 @@ func keyOfQuery(q rules.Query) queryKey {
 // NewAlone returns one that has no queries yet.
 func NewAlone(source Source, d rules.Deployment) *Alone {
 	return &Alone{Reader: NewReader(source, d, time.Time{}), places: map[queryKey]int{}}
-}
-
-// NewAloneOfService returns one for a service that isn't being deployed, so its steps have only the whole traffic.
-func NewAloneOfService(source Source, d rules.Deployment) *Alone {
-	return &Alone{Reader: newReader(source, d, time.Time{}, picture.Relation{Service: d.Service}), places: map[queryKey]int{}}
 }
 
 // FirstQueries returns those for a service of which nothing is known.

@@ -97,9 +97,6 @@ func (f Finding) describeSymptom(c eprocess.Counts) string {
 	if f.split.isHistogram() {
 		return f.Name() + " takes over " + guard.FormatEdge(f.split.edges[f.part.edge]) + " for " + formatShare(c) + " of requests" + formatCounts(c)
 	}
-	if f.split.CountsAs != "" {
-		return f.Name() + " counts as " + f.split.CountsAs + " for " + formatShare(c) + " of requests" + formatCounts(c)
-	}
 	return f.Name() + " fails " + formatShare(c) + formatCounts(c)
 }
 
@@ -111,7 +108,7 @@ func (f Finding) describePast() string {
 		return "It is new, or was rarely called."
 	case p.usual.wasEverBad:
 		return "Usually: " + formatShare(p.usualCounts()) + "."
-	case f.split.isHistogram(), f.split.CountsAs != "":
+	case f.split.isHistogram():
 		return "It never did before."
 	}
 	return "It never failed before."

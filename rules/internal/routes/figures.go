@@ -1,8 +1,6 @@
 package routes
 
 import (
-	"cmp"
-
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -42,7 +40,7 @@ func (f Finding) figure() rules.Figure {
 	if took := f.part.took; took.IsKnown() {
 		return rules.Figure{Title: f.Name() + ": mean latency", Value: took.Mean(), Unit: string(quantity.UnitSeconds)}
 	}
-	counted := cmp.Or(f.split.CountsAs, "failed") + " requests"
+	counted := "failed requests"
 	if f.split.isHistogram() {
 		counted = "requests over " + guard.FormatEdge(f.split.edges[f.part.edge])
 	}

@@ -5,19 +5,13 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/internal/judge/read"
-	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // Source is a histogram or a summary of durations. All watches of a rule share it.
 type Source struct {
-	Scope          promql.SeriesScope
-	Selector       *promql.Selector // without a suffix
-	PrometheusName string
 	UnitsPerSecond float64
-	Groupings      [][]string // labels that tell routes apart, if the plan's [select] doesn't
-	Quantile       float64    // where the tail begins
-	Factor         float64    // the smallest slowdown that matters
+	Quantile       float64 // where the tail begins
+	Factor         float64 // the smallest slowdown that matters
 }
 
 const (
@@ -28,7 +22,6 @@ const (
 // Survey learns what kind of histogram a service has, and what is usual in it.
 type Survey struct {
 	*Source
-	reader *read.Reader // only for compat.go
 
 	// IsNative is false for classic buckets, for ranges and for a summary.
 	IsNative bool

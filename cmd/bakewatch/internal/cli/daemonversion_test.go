@@ -11,7 +11,7 @@ import (
 
 func (d *fakeDesk) FetchBuild(context.Context) (version.Build, error) {
 	if d.isOlder {
-		return version.Build{}, nil
+		return version.Build{Version: "0.6.0", Revision: "46f58c76"}, nil
 	}
 	return version.Current(), nil
 }
@@ -31,7 +31,7 @@ func TestARefusalSaysThatTheDaemonIsOlder(t *testing.T) {
 		b.runAndExpectExitCode(exitCodeFailed, "disarm", "--reason", "outage", "--as", "ana")
 		stderr := b.stderr.String()
 		saysSo := strings.Contains(stderr, "too old for this command")
-		namesBoth := strings.Contains(stderr, "it is 0.3.0 or earlier, and this is "+version.Current().Version)
+		namesBoth := strings.Contains(stderr, "it is 0.6.0 (revision 46f58c76), and this is "+version.Current().Version)
 		if saysSo != c.saysSo || namesBoth != c.saysSo || !strings.Contains(stderr, c.err.Error()) {
 			t.Errorf("%+v: %s", c, stderr)
 		}

@@ -128,32 +128,11 @@ func (a rollbackArmingOptions) give(ctx context.Context, desk watcher.Desk, orde
 	if err := checkOwnerHasPlan(ctx, desk, a.owner, lanes); err != nil {
 		return nil, err
 	}
-	err = sendFor(disarm.TeamKey(a.owner)) // never by force, or an older daemon would take it for a service
-	isDaemonOlder := errors.Is(err, watcher.ErrRefused) && phrase.IsAboutUnknownService(err.Error())
-	if err != nil && !isDaemonOlder {
+	if err := sendFor(disarm.TeamKey(a.owner)); err != nil {
 		return nil, err
 	}
-	services, err := listServicesOf(ctx, desk, a.owner)
-	if !isDaemonOlder {
-		return services, nil // the order is in force even if the list isn't whole
-	}
-	return services, sendOneByOne(services, err, sendFor)
-}
-
-// sendOneByOne is for a daemon up to 0.5.0, which has no order for a team.
-func sendOneByOne(services []string, listErr error, send func(service string) error) error {
-	err, done := listErr, 0
-	for _, service := range services {
-		if refusal := send(service); refusal != nil {
-			err = refusal
-			break
-		}
-		done++
-	}
-	if err != nil && done > 0 { // not wrapped, because a refusal would mean that nothing has changed
-		return fmt.Errorf("the command is in force only for %s: %s", rules.JoinAnd(services[:done]), err.Error())
-	}
-	return err
+	services, _ := listServicesOf(ctx, desk, a.owner) // the order is in force even if the list isn't whole
+	return services, nil
 }
 
 func (p *Program) disarmRollbacks(ctx context.Context, daemon *daemonClient, a rollbackArmingOptions) error {

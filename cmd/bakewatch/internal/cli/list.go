@@ -41,7 +41,7 @@ towards a rollback. Scripts get that with --protection.`,
 			if err := p.printLanes(keepLanesOf(owner, lanes), open); err != nil || open || !out.isTerminal || p.outputFormat == outputFormatJSON {
 				return err
 			}
-			if planned, err := fetchProtection(ctx, daemon.desk); err == nil { // an older daemon's list is still of use
+			if planned, err := fetchProtection(ctx, daemon.desk); err == nil { // the list is of use without it
 				out.printLine(noStyle, "")
 				printProtection(out, keepLanesOf(owner, planned))
 			}

@@ -3,9 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -33,15 +31,12 @@ func (d ownersDesk) ListLanes(context.Context) (lanes []watcher.LaneView, _ erro
 	return lanes, nil
 }
 
-func TestAnOrderForAnOwnerIsOneUnlessTheDaemonIsOlder(t *testing.T) {
+func TestAnOrderForAnOwnerIsOneOrder(t *testing.T) {
 	var got []string
-	give := func(owner string, refused ...string) ([]string, error) {
+	give := func(owner string) ([]string, error) {
 		got = nil
 		options := rollbackArmingOptions{owner: owner, allowUnknownService: true}
 		return options.give(t.Context(), ownersDesk{}, watcher.RollbackArmingOrder{}, func(_ context.Context, o watcher.RollbackArmingOrder) error {
-			if slices.Contains(refused, o.Service) && !o.AllowsUnknownService {
-				return fmt.Errorf("%w: unknown service %q", watcher.ErrRefused, o.Service) // the words of 0.5.0
-			}
 			got = append(got, o.Service)
 			return nil
 		})
@@ -49,12 +44,6 @@ func TestAnOrderForAnOwnerIsOneUnlessTheDaemonIsOlder(t *testing.T) {
 	both := []string{"ledger", "till"}
 	if services, err := give("payments"); err != nil || !slices.Equal(got, []string{"team payments"}) || !slices.Equal(services, both) {
 		t.Errorf("sent %v for %v: %v", got, services, err)
-	}
-	if _, err := give("payments", "team payments"); err != nil || !slices.Equal(got, both) {
-		t.Errorf("an older daemon got %v: %v", got, err)
-	}
-	if _, err := give("payments", "team payments", "till"); errors.Is(err, watcher.ErrRefused) || !strings.Contains(err.Error(), "in force only for ledger") {
-		t.Errorf("after a refusal: %v", err)
 	}
 	if _, err := give("paymnts"); !errors.Is(err, errUnknownOwner) || len(got) > 0 {
 		t.Errorf("after a typo: %v, %v", got, err)

@@ -120,8 +120,6 @@ func (f foldedValues) add(path string, v reflect.Value) {
 		return
 	}
 	switch value := v.Interface().(type) {
-	case rules.PackedEvaluations:
-		f.add(path, reflect.ValueOf(value.Unpack()))
 	case rules.PackedCurvePoints:
 		f[path] = strings.ReplaceAll(fmt.Sprint(value.Unpack()), " ", ",")
 	case json.RawMessage:

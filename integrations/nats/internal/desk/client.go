@@ -89,10 +89,6 @@ func (d client) CancelWatch(ctx context.Context, ref watcher.WatchRef, by author
 }
 
 func (d client) OpenRollbackQuestion(ctx context.Context, ref watcher.WatchRef, by authority.IdentityProof, reason string) (watcher.WatchView, error) {
-	if ref.FromVersion != "" || ref.ToVersion != "" {
-		view, err := sendRequestSignedIfKeySet[watcher.WatchView](ctx, d, methodRequestRollback, by, newConfirmedOrder(ref, by, reason))
-		return view, explainIfDaemonIsOlder(err)
-	}
 	return sendRequestSignedIfKeySet[watcher.WatchView](ctx, d, methodRequestRollback, by, watchActionRequest{unsignedRequestSenderInfo: newUnsignedRequestSenderInfo(by), WatchRef: ref, Reason: reason})
 }
 

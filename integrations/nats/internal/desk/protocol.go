@@ -2,6 +2,7 @@
 package desk
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/nats-io/nats.go"
@@ -56,7 +57,7 @@ type (
 		unsignedRequestSenderInfo
 		WatchRef watcher.WatchRef `json:"ref"`
 		Reason   string           `json:"reason"`
-		// ConfirmedRef replaces WatchRef in an order that names versions: see newConfirmedOrder.
+		// ConfirmedRef replaces WatchRef if the command of 0.6.0 orders a rollback that names versions.
 		ConfirmedRef watcher.WatchRef `json:"confirmed,omitzero"`
 	}
 	rollbackArmingRequest struct {
@@ -166,3 +167,5 @@ func respond(request *nats.Msg, data []byte, failure error) error {
 func apiSubject(partition, method string) string {
 	return wire.AppendPartition(wire.APIPrefix, ".", partition) + "." + method
 }
+
+func (r watchActionRequest) ref() watcher.WatchRef { return cmp.Or(r.ConfirmedRef, r.WatchRef) }

@@ -33,25 +33,6 @@ func (j *Journal) FollowEntries(ctx context.Context, from uint64, each func(watc
 	return err
 }
 
-// FollowAllEntries calls each for every readable entry, old and new, until the context ends. It calls caughtUp once,
-// after the entries that were there at the start.
-func (j *Journal) FollowAllEntries(ctx context.Context, each func(watcher.Entry), caughtUp func()) error {
-	next := uint64(1)
-	handle := func(e watcher.Entry) error { each(e); return ctx.Err() }
-	err := wire.Retry(ctx, j.log, "can't read the journal's history", func(func()) error {
-		last, err := wire.LastSeq(ctx, j.stream, wire.JournalPrefix+">")
-		if err != nil || last < next {
-			return err
-		}
-		return j.followUpTo(ctx, &next, last, handle)
-	})
-	if err != nil {
-		return err
-	}
-	caughtUp()
-	return j.FollowEntries(ctx, next, handle)
-}
-
 // NextSeq returns the sequence that the next entry will have at least.
 func (j *Journal) NextSeq(ctx context.Context) (uint64, error) {
 	last, err := wire.LastSeq(ctx, j.stream, wire.JournalPrefix+">")

@@ -113,7 +113,7 @@ func hasRecovered(h *lanes.State, since time.Time) bool {
 		})
 	case w.RollbackDecision != nil:
 	case h.IsForeign && !w.IsBreached() && !w.AreMetricsLost:
-		evaluations = w.LastJournaledEvaluations.Unpack()
+		evaluations = w.LastJournaledEvaluations
 	case h.Current() != nil:
 		evaluations = h.Evaluator.Evaluations
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
@@ -38,12 +39,17 @@ func parseMessageExpectation(args []string, isWanted bool) (run stepFunc, err er
 	return func(r *testRun) error { return r.checkMessage(f, isWanted) }, err
 }
 
+// hasDetail searches what a question leaves to its details.
+func (m sentMessage) hasDetail(text string) bool {
+	return m.Question != nil && phrase.Quotes(m.Title+"\n"+strings.Join(m.Question.Details, "\n"), text)
+}
+
 func (r *testRun) checkMessage(f messageFilter, isWanted bool) error {
 	if err := checkWordIsOneOf(f.channel, r.channelNames); f.channel != "" && err != nil {
 		return fmt.Errorf("channel %w", err)
 	}
 	i := slices.IndexFunc(r.messages, func(m sentMessage) bool {
-		hasText := strings.Contains(m.text(), f.text) || isWanted && m.hadText(f.text)
+		hasText := strings.Contains(m.text(), f.text) || isWanted && m.hasDetail(f.text)
 		return (f.channel == "" || m.channel == f.channel) && (f.topic == "" || m.Topic == f.topic) && hasText
 	})
 	switch {

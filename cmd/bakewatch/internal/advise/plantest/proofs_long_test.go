@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,6 +36,8 @@ func TestEveryGuardIsNeeded(t *testing.T) {
 		})
 	}
 }
+
+var wantedWords = regexp.MustCompile(`(?m)^expect message "[^"]*"`)
 
 // runProof expects no words of a message, because a guard mustn't be needed only for its own sentence.
 func runProof(t *testing.T, file, name string) plantest.Result {

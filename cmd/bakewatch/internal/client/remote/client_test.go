@@ -47,9 +47,6 @@ func respondWithProblem(status int, code web.ProblemCode, detail string) http.Ha
 	return respond(status, "application/problem+json", string(body))
 }
 
-// refusalOfFirstRelease has the words of 0.1.0, which never change.
-const refusalOfFirstRelease = `{"status": 403, "title": "Unknown person", "detail": "not proven", "hint": "Add this identity to [person.NAME] in the daemon's file."}`
-
 func hangUp(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 
 func serve(t *testing.T, handler http.HandlerFunc) string {
@@ -117,8 +114,6 @@ func TestOnlyAnOutageCountsAsUnavailable(t *testing.T) {
 		"a wrong token":         {respondWithProblem(401, web.CodeNotLoggedIn, "no"), remote.Misconfigured, "doesn't accept the token"},
 		"the password check":    {respond(401, "text/plain", "Unauthorized"), remote.Misconfigured, "doesn't accept the token"},
 		"an unknown host name":  {respond(421, "text/plain", "add it to allowed_hosts"), remote.Misconfigured, "allowed_hosts"},
-		"an older daemon":       {respondWithProblem(404, "", "this path doesn't exist"), remote.Misconfigured, "older than this command"},
-		"a refusal of 0.1.0":    {respond(403, "application/problem+json", refusalOfFirstRelease), remote.Misconfigured, "older than this command"},
 		"a newer flag":          {respondWithProblem(400, web.CodeInvalid, `json: unknown field "choose"`), remote.Misconfigured, "older than this command"},
 		"another program":       {respondWithJSON(`{"status":"ok"}`), remote.Misconfigured, "JSON of another program"},
 		"broken JSON":           {respondWithJSON(`{"api":`), remote.Misconfigured, "can't read"},

@@ -126,8 +126,6 @@ func (c *Client) readFailure(r request, response *http.Response) *Error {
 		return c.explainProblem(r, problem)
 	case !strings.HasPrefix(r.path, web.APIPathPrefix):
 		return c.explainRefusedEvent(problem)
-	case phrase.Quotes(problem.Hint, web.APIPathPrefix), phrase.IsHintOfOldDaemon(problem.Hint):
-		return c.newOlderDaemonError()
 	}
 	return c.explainStatus(response, body)
 }

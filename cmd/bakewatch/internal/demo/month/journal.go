@@ -104,7 +104,7 @@ func (d deployment) playWatch(ctx context.Context, s *simulation.Simulation) (er
 // canSkipToBakeEnd reports whether nothing more will happen in the watch. A watch doesn't wait for a rule in
 // shadow mode, so that must have read its baseline first.
 func (d deployment) canSkipToBakeEnd(w *watcher.Watch) bool {
-	if w.Plan.Rules[0].EnforcementMode == rules.ModeShadow && w.LastJournaledEvaluations.Unpack() == nil {
+	if w.Plan.Rules[0].EnforcementMode == rules.ModeShadow && w.LastJournaledEvaluations == nil {
 		return false
 	}
 	return d.Metrics == nil || !w.KeptByVoteAt.IsZero()

@@ -34,8 +34,6 @@ type (
 	TLSFiles = link.TLSFiles
 	// Journal is [journal.Journal].
 	Journal = journal.Journal
-	// DamagedEntryError is [journal.DamagedEntryError].
-	DamagedEntryError = journal.DamagedEntryError
 	// IntegrityViolation is [journal.IntegrityViolation].
 	IntegrityViolation = journal.IntegrityViolation
 	// JournalVerificationReport is [journal.VerificationReport].
@@ -48,8 +46,6 @@ type (
 	Lease = cluster.Lease
 	// LeaseTiming is [cluster.LeaseTiming].
 	LeaseTiming = cluster.LeaseTiming
-	// LeaseRecord is [cluster.LeaseRecord].
-	LeaseRecord = cluster.LeaseRecord
 	// ClaimRegistry is [cluster.ClaimRegistry].
 	ClaimRegistry = cluster.ClaimRegistry
 	// WantedService is [cluster.WantedService].
@@ -89,7 +85,6 @@ const (
 	FactStreamName                   = wire.FactStream
 	DeadLetterStreamName             = wire.DeadLetterStream
 	EmbeddedServerMaxPayload         = embedded.MaxPayload
-	DefaultListenAddress             = link.DefaultListenAddress
 	DefaultTimeout                   = link.DefaultTimeout
 	JournalMaxAge                    = link.JournalMaxAge
 	AllEnvironments                  = cluster.AllEnvironments
@@ -105,8 +100,6 @@ const (
 	FactKindLiveCheck                = cluster.FactKindLiveCheck
 	DeadLetterHeaderReason           = intake.HeaderReason
 	DeadLetterHeaderOriginalSubject  = intake.HeaderOriginalSubject
-	DeadLetterHeaderOriginalPath     = intake.HeaderOriginalPath
-	DeadLetterHeaderOriginalStream   = intake.HeaderOriginalStream
 	DeadLetterHeaderOriginalSequence = intake.HeaderOriginalSequence
 	DeadLetterHeaderTruncated        = intake.HeaderTruncated
 )

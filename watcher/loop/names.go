@@ -11,14 +11,8 @@ import (
 type (
 	// Journal is [watcher.Journal].
 	Journal = watcher.Journal
-	// WatchHistoryReader is [watcher.WatchHistoryReader].
-	WatchHistoryReader = watcher.WatchHistoryReader
 	// Sampler is [rules.Sampler].
 	Sampler = rules.Sampler
-	// StreamingSampler is [rules.StreamingSampler].
-	StreamingSampler = rules.StreamingSampler
-	// QueryStream is [rules.QueryStream].
-	QueryStream = rules.QueryStream
 	// RollbackSwitch stores whether rollbacks are disarmed.
 	RollbackSwitch = desk.RollbackSwitch
 	// OpenWatchCounts counts open watches by their state.
@@ -28,13 +22,6 @@ type (
 
 	// frontDesk gives an Owner the methods of its desk, without an exported field.
 	frontDesk = desk.Desk
-)
-
-// These are the values of package watcher.
-var (
-	ErrJournalConflict  = watcher.ErrJournalConflict
-	ErrNotActive        = watcher.ErrNotActive
-	BudgetJournalLaneID = watcher.BudgetJournalLaneID
 )
 
 // CurrentMissedTicks returns the series that goes on, or zero. It doesn't wait for the loop.

@@ -1,6 +1,0 @@
-package kinds
-
-// UnsupportedRuleKindNames returns nil.
-//
-// Deprecated: A kind that AllRuleKinds lacks is unknown.
-func UnsupportedRuleKindNames() []string { return nil }
