@@ -24,7 +24,7 @@ type MessageTemplate struct {
 type CommonChannelOptions struct {
 	Template      MessageTemplate `toml:"template" json:"template,omitzero" doc:"Your own texts instead of Bakewatch's."`
 	RecipientName string          `toml:"person" json:"person,omitempty" doc:"The only recipient, a [person.NAME] with link = true. Questions then contain a link to answer."`
-	Messages      paging.Filter   `toml:"messages" json:"messages,omitempty" doc:"What it gets where it is listed under chat. results leaves out progress, such as that a watch began. problems also leaves out passes. Default: results for a chat without threads in edition 2027, otherwise all."`
+	Messages      paging.Filter   `toml:"messages" json:"messages,omitempty" doc:"What it gets where it is listed under chat. results leaves out progress, such as that a watch began. problems also leaves out passes. Default: results for a chat without threads, otherwise all."`
 }
 
 // Check checks the options.

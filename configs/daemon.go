@@ -14,13 +14,9 @@ import (
 type DaemonConfig struct {
 	FilePath string `toml:"-"`
 
-	Edition editionName `toml:"edition" doc:"The year of the defaults, for this file and for plans that name none. Write \"2027\" in new files. Default: \"2026\"."`
-
 	PlanGlobs   []string `toml:"plans" doc:"Globs of the plans. ** matches any depth. Required without [workloads]."`
 	ClusterName string   `toml:"cluster" doc:"Name of this Bakewatch in published events, and of its partition."`
 	ShadowMode  bool     `toml:"shadow" doc:"Only record, whatever the plans say."`
-
-	NewRulesMode rules.EnforcementMode `toml:"new_rules" doc:"The highest mode of newer rules and checks. Set it to notify before an upgrade, to see what they would do. It covers the rules instances, throughput, pods and resources in plans that don't list them, and an error-rate that is added beside listed rules. In listed rules too, it covers the checks for the median and the mean of latency, lost successful responses, slow leaks, handles, deaths under new addresses and ASP.NET's exceptions. With shadow, error_counters is silent too, and only plans that set follow_up_checks get them. Default: enforce."`
 
 	KnownEnvironments []string `toml:"environments" doc:"All your environments. In any other, the policies of all environments apply."`
 	Bots              []string `toml:"bots" doc:"Names under which pipelines deploy. For these, the release's authors count as its deployers."`
@@ -137,7 +133,7 @@ type HTTPServerConfig struct {
 	AllowedHosts                []string         `toml:"allowed_hosts" doc:"More host names under which clients reach this server, such as \"bakewatch.monitoring\" or \"*.example.com\"."`
 	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password or token was wrong."`
 	RequiresLogin               bool             `toml:"require_login" doc:"All reading needs a password, an OpenID login or a token that may read."`
-	GuardsReady                 bool             `toml:"guard_ready" doc:"If /events has a secret, bakewatch ready needs a secret too. Default: true in edition 2027."`
+	GuardsReady                 bool             `toml:"guard_ready" doc:"If /events has a secret, bakewatch ready needs a secret too. Default: true."`
 	ProfilingAddress            string           `toml:"pprof_listen" doc:"Loopback address that serves /debug/pprof, such as \"127.0.0.1:6060\". Without it, there are no profiles."`
 	OIDCSectionDecodedElsewhere decodedElsewhere `toml:"oidc" doc:"Login with OpenID Connect."`
 }

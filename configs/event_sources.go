@@ -43,8 +43,7 @@ var (
 
 func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 	d.Events = ShippedEventCatalog()
-	tables, edition := root.TablesByName("events"), editionOf(root)
-	d.Events.WatchesFromStart = edition.defaultsIn(inSource)["watch_from_start"] == true
+	tables := root.TablesByName("events")
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		t, source := tables[name], &eventsource.Source{Name: name}
 		if !sourceNamePattern.MatchString(name) {
@@ -57,7 +56,6 @@ func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 		}
 		rejectKeys(t, clusterOnlyKeys, `is only for use = "kubernetes"`, "remove it")
 		source.Transport = d.findTransportOfReading(t)
-		t = t.WithDefaults(edition.defaultsIn(inSource, t), edition.String())
 		t.Decode(source)
 		source.SignatureHeader = cmp.Or(source.SignatureHeader, "X-Hub-Signature-256")
 		source.SignatureScheme = cmp.Or(source.SignatureScheme, eventsource.SchemeHMACSHA256)

@@ -258,9 +258,6 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 	if isImplicit(s) {
 		return
 	}
-	if s.IsAddedErrorRule() {
-		e.writeLine("    The plan doesn't list it, so its rollbacks need approval. To change that, set merge_rules = true.")
-	}
 	if warmUp := e.describeWarmUp(s); warmUp != e.describeWarmUp(p.Rules[0]) {
 		e.writeLine("    It %s.", warmUp)
 	}

@@ -48,7 +48,7 @@ func comparesWithNothing(s rules.RuleSpec) bool {
 
 func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lines []string) {
 	switch {
-	case s.AsksWithoutOldScan:
+	case s.CountsOnlyNewFindings():
 		return []string{"The latest scan counts, and no window. If the previous version has no scan, all findings count, and a rollback needs approval."}
 	case s.Kind == "security-scan":
 		return []string{"The latest scan counts, and no window. If the previous version has the same findings or worse, a rollback needs approval."}
@@ -137,8 +137,8 @@ func findPowerLeft(p rules.Plan, s rules.RuleSpec) powerLeft {
 	}
 	lower(s.EnforcementMode.MaxPower(), "mode "+s.EnforcementMode.String())
 	lower(s.Severity.MaxPower(), "severity "+s.Severity.String())
-	if s.Origin == rules.OriginAdded {
-		lower(rules.PowerAsk, "not listed")
+	if s.WasDeniedRollbacks() {
+		lower(rules.PowerAsk, "a plan from before the upgrade")
 	}
 	isOnlyWayBack := len(p.Rollbacks) == 0 || len(p.Rollbacks) == 1 && len(p.Rollbacks[0].DeploymentStrategies) == 0
 	for _, c := range powerCeilingsFromRollbacks(p) {

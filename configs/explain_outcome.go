@@ -28,15 +28,12 @@ type limitOptions struct {
 	Quantile    float64
 	MinRequests int      `json:"min_requests"`
 	Severities  []string `json:"severities"`
-	NewOnly     bool     `json:"new_only"`
 }
 
 func limitOptionsOf(s rules.RuleSpec) (o limitOptions) {
 	_ = json.Unmarshal(s.Options, &o) // the loader has encoded them
 	return o
 }
-
-func countsOnlyNewFindings(s rules.RuleSpec) bool { return limitOptionsOf(s).NewOnly }
 
 // listOutcomes has one for each rule that the plan or its template writes.
 func (l *planLoader) listOutcomes() (outcomes []planorigin.Outcome) {
@@ -84,7 +81,7 @@ const otherCause = "something else may be the cause"
 func (l *planLoader) findOutcome(p rules.Plan, s rules.RuleSpec) outcome {
 	o, traits := limitOptionsOf(s), l.componentCatalog.traitsOfRule(s)
 	switch {
-	case s.Kind == string(inScanRule):
+	case s.Kind == rules.KindSecurityScan:
 		return findOutcomeOfScan(s, o)
 	case s.WatchesLife():
 		return outcome{trigger: "once " + describeLifeCondition(p, s), doubt: otherCause, spared: "a shorter problem"}
@@ -164,14 +161,11 @@ func findOutcomeOfScan(s rules.RuleSpec, o limitOptions) outcome {
 		findings = "over " + o.Max.String() + " " + findings
 	}
 	const unscanned = ", but lets no version pass without a scan"
-	switch {
-	case s.AsksWithoutOldScan:
+	if s.CountsOnlyNewFindings() {
 		return outcome{
 			trigger: "if the version adds " + findings, unproven: "it has " + findings + " and the previous version has no scan",
 			spared: "findings that the previous version has too" + unscanned,
 		}
-	case o.NewOnly:
-		return outcome{trigger: "if the version adds " + findings, spared: "findings that the previous version has too" + unscanned + ", also of the previous one"}
 	}
 	return outcome{trigger: "if the version has " + findings, doubt: "the previous version has them too", spared: "other findings" + unscanned}
 }

@@ -125,9 +125,7 @@ func describeLifeCondition(p rules.Plan, s rules.RuleSpec) string {
 func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
 	e.writeLine("Rule %q (%s, %s) is breached once %s.", phrase.Rule(&p, s.Name), phrase.Kind(s.Kind), s.Severity, describeLifeCondition(p, s))
 	switch {
-	case s.Origin == rules.OriginAdded:
-		e.writeLine("    The plan doesn't list it, so its rollbacks need approval.")
-	case s.RefusalsRollBack && !s.IsRaised && s.DistributionMode == 0:
+	case s.RefusalsRollBack && !s.IsRaised:
 		e.writeLine("    Refusals such as 403 or 404 count like errors if they replace most successes. All else needs a second signal, such as instances that are down.")
 	case s.Kind == rules.KindWork && !s.IsRaised && s.Origin != rules.OriginShape:
 		e.writeLine("    It rolls back by itself only if a second signal confirms it, such as instances that are down.")

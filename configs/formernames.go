@@ -16,6 +16,7 @@ import (
 var renamedPlanKeys = []struct{ table, former, current string }{
 	{"", "later_looks", "follow_up_checks"},
 	{"", "own_signs", "error_counters"},
+	{"", "weather", "reference_services"},
 	{"authority", "silence", "on_timeout"},
 }
 
@@ -32,6 +33,22 @@ func renameDaemonKeys(root strict.Table) {
 	root.VisitTables("template.*", renamePlanKeys)
 }
 
+// updatePlanKeys changes a plan that has just been parsed, or a part of one.
+func updatePlanKeys(plan strict.Table) {
+	renamePlanKeys(plan)
+	dropSettledPlanKeys(plan)
+}
+
+// NoteOutdatedKeys returns the lines of the config file that have a former name, or no effect.
+func (d *DaemonConfig) NoteOutdatedKeys() Problems { return d.source.Notes.SortedWithoutDuplicates() }
+
+// NoteOutdatedKeysOfPlan does the same for the plan's file, which it reads again.
+func (d *DaemonConfig) NoteOutdatedKeysOfPlan(plan rules.Plan) Problems {
+	file, _ := strict.ReadTOMLFile(d.resolvePath(plan.File))
+	updatePlanKeys(file.RootTable())
+	return file.Notes.SortedWithoutDuplicates()
+}
+
 // renameKeysToSet is for may_set.
 func renameKeysToSet(names []string) {
 	for i, name := range names {
@@ -45,6 +62,9 @@ func renameKeysToSet(names []string) {
 
 // renameThroughputKind goes the other way, because journals and JSON have that kind as "work".
 func renameThroughputKind(rule strict.Table) {
+	if rule.StringOrEmpty("kind") == rules.KindWork {
+		rule.AddNote("kind", rules.KindWork+" is now called "+phrase.Throughput, "write that name")
+	}
 	if rule.StringOrEmpty("kind") != phrase.Throughput {
 		return
 	}

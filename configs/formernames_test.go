@@ -24,11 +24,11 @@ func TestBothNamesGiveTheSamePlan(t *testing.T) {
 	for name, files := range map[string]struct{ daemon, plan string }{
 		"plan":      {plan: "follow_up_checks = ['2h']\nerror_counters = false\n"},
 		"authority": {plan: rollbackTOML + askTOML},
-		"kind":      {plan: "merge_rules = true\nrule = [{ kind = 'throughput', severity = 'critical' }]\n"},
+		"kind":      {plan: "rule = [{ kind = 'throughput', severity = 'critical' }]\n"},
 		"rule name": {plan: rollbackTOML + "authority = [{ rules = ['throughput'], decide = 'auto' }]\n"},
 		"defaults":  {daemon: "[defaults]\nfollow_up_checks = ['2h']\n"},
 		"template": {
-			daemon: "[template.web]\nerror_counters = false\nmerge_rules = true\nrule = [{ kind = 'throughput' }]\n",
+			daemon: "[template.web]\nerror_counters = false\nrule = [{ kind = 'throughput' }]\n",
 			plan:   "extends = 'web'\nrule = [{ name = 'throughput', severity = 'critical' }]\n",
 		},
 	} {
@@ -87,7 +87,7 @@ func TestTheBudgetOfAServiceHasTwoNames(t *testing.T) {
 }
 
 func TestAnOwnRuleKeepsTheNameThroughput(t *testing.T) {
-	const own = "merge_rules = true\nrule = [{ name = 'throughput', kind = 'query', expr = 'x', min = 1 }]\n"
+	const own = "rule = [{ name = 'throughput', kind = 'query', expr = 'x', min = 1 }]\n"
 	p := loadOnePlan(t, minimalDaemonTOML+executorAndGroupTOML, planWithPresetTOML+rollbackTOML+own+"authority = [{ rules = ['throughput'], decide = 'auto' }]\n")
 	if spec, _ := p.FindRule("throughput"); spec.Kind != "query" || p.Authorities[0].RuleNames[0] != "throughput" {
 		t.Errorf("the rule is of the kind %q, and the authority is for %q", spec.Kind, p.Authorities[0].RuleNames)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/login"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -48,8 +49,9 @@ func (d *DaemonConfig) WithValues(values map[string]any, c ComponentCatalog) (*D
 func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfig, Problems) {
 	d := daemonConfigDefaults(file.FilePath)
 	d.source = file
-	renameDaemonKeys(file.RootTable())
-	root := withDaemonRows(file.RootTable())
+	root := file.RootTable()
+	renameDaemonKeys(root)
+	dropSettledDaemonKeys(root)
 	withoutKeysOfTemplates(root).Decode(d)
 	d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.AllLanes = nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.PerLane), nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.AllLanes)
 	d.loadSections(root, c)
@@ -68,16 +70,12 @@ func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfi
 // withoutKeysOfTemplates reports those in [defaults], and says where they belong.
 func withoutKeysOfTemplates(root strict.Table) strict.Table {
 	defaults := root.Subtable("defaults").WithSectionName("defaults")
-	misplaced := slices.DeleteFunc([]string{"authority", "rollback", "rule", "edition"}, func(key string) bool { return !defaults.HasKey(key) })
+	misplaced := slices.DeleteFunc([]string{"authority", "rollback", "rule"}, func(key string) bool { return !defaults.HasKey(key) })
 	if len(misplaced) == 0 {
 		return root
 	}
 	for _, key := range misplaced {
-		hint := "put it in a [template.NAME], and name that in a plan's extends or a team's template"
-		if key == "edition" {
-			hint = "put it at the top of the file, above the first table"
-		}
-		defaults.AddError(key, key+" can't be a default", hint)
+		defaults.AddError(key, key+" can't be a default", "put it in a [template.NAME], and name that in a plan's extends or a team's template")
 	}
 	return root.WithSubtable("defaults", defaults.WithoutKeys(misplaced...))
 }
@@ -153,8 +151,8 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 			t.AddError("use", `the name "log" is reserved for Bakewatch's own log`, "choose another name")
 		}
 		options, common := kind.NewDefaultOptions(), newCommonOptions()
-		if key == "channel" {
-			t = editionOf(root).withChannelRows(t, kind.Name, options)
+		if key == "channel" && isChatWithoutThreads(t, kind.Name, options) {
+			t = t.WithDefaults(map[string]any{"messages": string(paging.Results)}, "")
 		}
 		t.Decode(&struct {
 			Use string `toml:"use"`
@@ -176,6 +174,14 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 		tools[name] = ChannelOrExecutorConfig{Kind: kind, Options: options, CommonChannelOptions: common}
 	}
 	return tools
+}
+
+func isChatWithoutThreads(t strict.Table, kind string, options rules.ComponentOptions) bool {
+	if kind == "slack" { // a bot has threads, and a webhook has none
+		return !t.HasKey("token_file") && !t.HasKey("token_env")
+	}
+	_, isFlat := options.(paging.FlatChat)
+	return isFlat
 }
 
 func (d *DaemonConfig) checkNATSSectionAndSetDefaults(t strict.Table) {

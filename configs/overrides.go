@@ -36,7 +36,7 @@ func (d *DaemonConfig) WithPlanOverrides(settings []string, plans []rules.Plan) 
 		if rule == phrase.Throughput && !slices.Contains(ruleNames, rule) {
 			rule = rules.KindWork
 		}
-		values, ok := parseOverride(setting, key, strings.TrimSpace(value))
+		file, ok := parseOverride(setting, key, strings.TrimSpace(value))
 		switch {
 		case !hasValue || !ok:
 			return nil, fmt.Errorf("%s: write KEY=VALUE or RULE.KEY=VALUE, such as error-rate.max=2%%", setting)
@@ -45,25 +45,29 @@ func (d *DaemonConfig) WithPlanOverrides(settings []string, plans []rules.Plan) 
 		case rule != "" && !slices.Contains(ruleNames, rule):
 			return nil, fmt.Errorf("%s: no plan has a rule %q; %s", setting, rule, strict.DidYouMeanHint(rule, slices.Compact(slices.Sorted(slices.Values(ruleNames)))))
 		}
+		values := file.RootTable()
+		if rule == "" {
+			updatePlanKeys(values)
+		} else {
+			inRule.dropKeys(values)
+		}
+		if refused := file.Problems; len(refused) > 0 {
+			return nil, fmt.Errorf("%s; %s", refused[0].Message, refused[0].Hint)
+		}
 		changed.planOverrides = append(slices.Clip(changed.planOverrides), planOverride{rule, values})
 	}
 	return &changed, nil
 }
 
 // parseOverride reads the value as TOML, or else as a string without its quotes.
-func parseOverride(setting, key, value string) (strict.Table, bool) {
+func parseOverride(setting, key, value string) (*strict.TOMLFile, bool) {
 	quoted, _ := json.Marshal(value) // strings never fail
-	texts := []string{value, string(quoted)}
-	if key == "edition" && !strings.HasPrefix(value, `"`) { // a year would be a number
-		texts = texts[1:]
-	}
-	for _, text := range texts {
+	for _, text := range []string{value, string(quoted)} {
 		if file, ok := strict.ParseTOMLFileContent(setting, []byte(key+" = "+text)); ok {
-			renamePlanKeys(file.RootTable())
-			return file.RootTable(), true
+			return file, true
 		}
 	}
-	return strict.Table{}, false
+	return nil, false
 }
 
 // applyOverrides changes the table of a rule with one of these names. The plan's own table has the name "".

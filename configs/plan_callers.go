@@ -37,6 +37,5 @@ func (l *planLoader) resolveCallers() {
 	if hasRule && f.Callers == callersOff {
 		l.rootTable.AddError("callers", `callers is "off", so the rule of kind callers can find nothing`, "remove one of them")
 	}
-	isHeldBack := l.newRulesLimit() == rules.ModeShadow && f.Callers == ""
-	l.resolvedPlan.IgnoresCallers = !hasRule && (f.Callers == callersOff || isHeldBack)
+	l.resolvedPlan.IgnoresCallers = !hasRule && f.Callers == callersOff
 }

@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -29,7 +28,7 @@ func (l *planLoader) mergePresetRules() (unlisted []string) {
 		}
 	}
 	if merged := mergeRulesByName(own, defaults); len(merged) > 0 {
-		l.rootTable, l.usesShortForm = l.rootTable.WithTableArray("rule", merged), true
+		l.rootTable = l.rootTable.WithTableArray("rule", merged)
 	}
 	return unlisted
 }
@@ -51,46 +50,6 @@ func (l *planLoader) newRuleTable(keys map[string]any, originKey string) strict.
 }
 
 func isSwitchedOff(rule strict.Table) bool { return rule.Values()["enabled"] == false }
-
-// listsDefaultRule reports whether the plan sets the default rule of this kind itself, or switches it off.
-// Without merge_rules, any rule of that kind stands for it.
-func (l *planLoader) listsDefaultRule(kind string) bool {
-	if l.decodedPlanFile.MergesRules {
-		return l.fileHasRuleEvenIfInvalid(kind)
-	}
-	return slices.ContainsFunc(l.rootTable.TableArray("rule"), func(t strict.Table) bool { return t.StringOrEmpty("kind") == kind })
-}
-
-// newRulesLimit is the highest mode of a rule that came with an upgrade.
-func (l *planLoader) newRulesLimit() rules.EnforcementMode {
-	if l.daemonConfig == nil {
-		return rules.ModeEnforce
-	}
-	return cmp.Or(l.daemonConfig.NewRulesMode, rules.ModeEnforce)
-}
-
-// isHeldBack is false for a plan's first rule, because every version would pass if that were its only one.
-func (l *planLoader) isHeldBack(spec rules.RuleSpec) bool {
-	isNewKind := spec.WatchesLife() || spec.Kind == rules.KindResources
-	isNew := isNewKind && spec.Origin != "" || spec.IsAddedErrorRule() || spec.Origin == rules.OriginExceptions
-	return isNew && l.newRulesLimit() == rules.ModeNotify && spec.EnforcementMode == rules.ModeNotify && len(l.resolvedPlan.Rules) > 0
-}
-
-// addErrorRule gives the preset's error-rate back to a plan whose rules have replaced it.
-func (l *planLoader) addErrorRule() {
-	kind, exists := findKind(l.componentCatalog.RuleKinds, "error-rate")
-	switch {
-	case !exists, !l.decodedPlanFile.HasImplicitRules, l.rootTable.FileErrorCount() > 0:
-		return
-	case l.listsDefaultRule(kind.Name), l.fileHasRuleEvenIfInvalid(kind.Name):
-		return
-	case l.daemonConfig != nil && len(l.daemonConfig.PrometheusServers) == 0:
-		return
-	}
-	keys := map[string]any{"kind": kind.Name, "mode": min(l.decodedPlanFile.EnforcementMode, l.newRulesLimit()).String()}
-	t := newScratchRule(keys).WithDefaults(l.ownPreset().RuleSelectors[kind.Name], "")
-	l.addRuleIfItFits(l.daemonConfig.applyOverrides(t, kind.Name), kind.Name, rules.OriginAdded)
-}
 
 // newScratchRule returns a rule whose problems are not the plan's.
 func newScratchRule(keys map[string]any) strict.Table {
@@ -114,9 +73,5 @@ func (l *planLoader) checkAnyRuleIsOn() {
 	if len(l.resolvedPlan.Rules) > 0 || l.rootTable.FileErrorCount() > 0 {
 		return
 	}
-	hint := "leave one on"
-	if !l.decodedPlanFile.MergesRules {
-		hint += ", or keep the default rules with merge_rules = true at the top of the plan"
-	}
-	l.rootTable.AddError("rule", "every rule is switched off", hint)
+	l.rootTable.AddError("rule", "every rule is switched off", "leave one on")
 }

@@ -11,7 +11,7 @@ import (
 
 const (
 	enforcedPresetPlanTOML = presetPlanTOML + "mode = 'enforce'\n"
-	mergesRules            = "merge_rules = true\n"
+	mergesRules            = ""
 )
 
 func TestPlanHasTheRulesThatItDoesNotSwitchOff(t *testing.T) {
@@ -19,7 +19,7 @@ func TestPlanHasTheRulesThatItDoesNotSwitchOff(t *testing.T) {
 	const (
 		life      = "instances:preset work:preset resources:preset"
 		addedLife = "instances:added work:added resources:added"
-		template  = "[template.web]\nmerge_rules = true\nrule = [{ kind = 'up' }]\n"
+		template  = "[template.web]\nrule = [{ kind = 'up' }]\n"
 	)
 	for text, want := range map[string]string{
 		mergesRules + "rule = []":                                 "error-rate:preset latency:preset " + life,

@@ -38,7 +38,7 @@ func (l *planLoader) repeatErrorRule(name, errors, requests string) {
 	if !isOn {
 		return
 	}
-	keys := map[string]any{"errors": errors, "requests": requests, "mode": min(first.EnforcementMode, l.newRulesLimit()).String()}
+	keys := map[string]any{"errors": errors, "requests": requests, "mode": first.EnforcementMode.String()}
 	for _, key := range []string{"kind", "severity", "warm_up", "worse_by", "select"} {
 		if value, isSet := tables[i].Values()[key]; isSet {
 			keys[key] = value

@@ -17,32 +17,29 @@ import (
 // requestSource is what a plan counts its service's requests by.
 type requestSource struct {
 	Requests, Histogram string
-	mode                rules.EnforcementMode
 	selectionUse        rules.PlanSeriesSelectionUse
 }
 
 // findRequestSource prefers rules that aren't in shadow mode, and then counters. Without any, it takes the preset's.
 func (l *planLoader) findRequestSource() requestSource {
-	best, bestRank := requestSource{mode: rules.ModeShadow}, 0
+	best, bestRank := requestSource{}, 0
 	best.Requests, _ = l.ownPreset().RuleSelectors["error-rate"]["requests"].(string)
-	if l.decodedPlanFile.MergesRules && best.Requests != "" { // only the default rule can change them
+	if best.Requests != "" { // only the default rule can change them
 		spec, _ := l.resolvedPlan.FindRule("error-rate")
 		_ = json.Unmarshal(spec.Options, &best) // it has none if it is switched off
 		best.selectionUse = spec.PlanSeriesSelectionUse
 		return best
 	}
 	for _, spec := range l.resolvedPlan.Rules {
-		found, rank := requestSource{mode: spec.EnforcementMode, selectionUse: spec.PlanSeriesSelectionUse}, 1
+		found, rank := requestSource{selectionUse: spec.PlanSeriesSelectionUse}, 1
 		_ = json.Unmarshal(spec.Options, &found) // the loader has encoded them
-		for bit, isPreferred := range []bool{found.Requests != "", found.selectionUse == "", found.mode != rules.ModeShadow} {
+		for bit, isPreferred := range []bool{found.Requests != "", found.selectionUse == "", spec.EnforcementMode != rules.ModeShadow} {
 			if isPreferred {
 				rank += 1 << bit
 			}
 		}
 		if found.Requests+found.Histogram != "" && rank > bestRank && (bestRank == 0 || !spec.IsSideRule()) {
 			best, bestRank = found, rank
-		} else if bestRank == 0 {
-			best.mode = max(best.mode, found.mode)
 		}
 	}
 	return best
@@ -53,35 +50,31 @@ func (l *planLoader) ownPreset() instrumentationPreset {
 }
 
 // addLifeRules adds the rules instances, work and resources after the others, unless the plan has them or names neither requests nor instances.
-func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
+func (l *planLoader) addLifeRules() {
 	source := l.findRequestSource()
-	knowsInstances := source.Requests+source.Histogram != "" || l.decodedPlanFile.MergesRules && l.listsDefaultRule(rules.KindInstances)
+	knowsInstances := source.Requests+source.Histogram != "" || l.fileHasRuleEvenIfInvalid(rules.KindInstances)
 	if !l.decodedPlanFile.HasImplicitRules || !knowsInstances || l.rootTable.FileErrorCount() > 0 {
 		return
 	}
-	if l.decodedPlanFile.MergesRules { // one rule's mode must not weaken the others
-		source.mode = l.decodedPlanFile.EnforcementMode
-	}
-	source.mode = min(source.mode, l.newRulesLimit())
 	for _, kind := range l.componentCatalog.RuleKinds {
-		if l.listsDefaultRule(kind.Name) || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
+		if l.fileHasRuleEvenIfInvalid(kind.Name) || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
 			continue
 		}
-		keys := map[string]any{"kind": kind.Name, "mode": source.mode.String()}
+		keys := map[string]any{"kind": kind.Name}
 		if source.selectionUse != "" {
 			keys["select"] = string(source.selectionUse)
 		}
-		l.addImplicitRule(kind, keys, origin)
+		l.addImplicitRule(kind, keys)
 	}
 }
 
-func (l *planLoader) addImplicitRule(kind rules.ComponentKind, keys map[string]any, origin rules.RuleOrigin) {
+func (l *planLoader) addImplicitRule(kind rules.ComponentKind, keys map[string]any) {
 	name := kind.Name
 	for _, isTaken := l.resolvedPlan.FindRule(name); isTaken; _, isTaken = l.resolvedPlan.FindRule(name) {
 		name = "default-" + name
 	}
 	t := l.newRuleTable(keys, "service")
-	l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, name, kind.Name), kind, name, origin)
+	l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, name, kind.Name), kind, name, rules.OriginPreset)
 }
 
 // isImplicit reports whether addLifeRules added the rule.
@@ -90,7 +83,7 @@ func isImplicit(s rules.RuleSpec) bool { return (s.WatchesLife() || s.IsSideRule
 // sizeOfImplicitLifeRules is in bytes of JSON. They must not push a valid plan over its limit.
 func sizeOfImplicitLifeRules(p rules.Plan) (size int) {
 	for _, spec := range p.Rules {
-		if isImplicit(spec) || spec.IsAddedErrorRule() {
+		if isImplicit(spec) {
 			text, _ := json.Marshal(spec) // the whole plan was encoded
 			size += len(text)
 		}

@@ -24,15 +24,6 @@ func checkLaterLooks(t strict.Table, times []string) {
 	}
 }
 
-func (l *planLoader) resolveLaterLooks() {
-	switch times := l.decodedPlanFile.LaterLooks; {
-	case times != nil:
-		l.resolvedPlan.LaterLooks = times
-	case l.newRulesLimit() == rules.ModeShadow:
-		l.resolvedPlan.LaterLooks = []string{}
-	}
-}
-
 // explainLaterLooks leaves out the default, which can only tell chat.
 func (e *planExplainer) explainLaterLooks(p rules.Plan) {
 	switch {

@@ -7,9 +7,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules/latency"
 )
 
-// resolveMax gives max_decides to a rule that limits errors or latency. The for and min_requests of its test move to where
-// older builds ignore them, so that those can continue its watch.
-func (l *planLoader) resolveMax(t strict.Table, spec *rules.RuleSpec, options rules.ComponentOptions) {
+// resolveMax is for a rule on errors or latency. The for and min_requests of a test belong to its max.
+func resolveMax(t strict.Table, spec *rules.RuleSpec, options rules.ComponentOptions) {
 	var minRequests *int
 	switch o := options.(type) {
 	case *errorrate.Options:
@@ -19,7 +18,7 @@ func (l *planLoader) resolveMax(t strict.Table, spec *rules.RuleSpec, options ru
 	default:
 		return
 	}
-	spec.MaxDecides = l.decodedPlanFile.MaxDecides && t.HasKey("max")
+	spec.MaxDecides = t.HasKey("max")
 	switch {
 	case t.HasKey("judge"), *minRequests < 0:
 	case spec.MaxDecides:
@@ -31,22 +30,8 @@ func (l *planLoader) resolveMax(t strict.Table, spec *rules.RuleSpec, options ru
 	}
 }
 
-// rejectKeyOfMax names both ways to use the key, and what the second one costs.
 func rejectKeyOfMax(t strict.Table, key string, isSet bool) {
-	const orThreshold = `With judge = "threshold" it works too, but then the rule compares nothing, judges no routes, and acts without proof`
-	switch {
-	case !isSet:
-	case t.HasKey("max"):
-		t.AddError(key, key+" needs max_decides in a statistical test", `set edition = "`+string(latestEdition)+`" or max_decides = true. `+orThreshold)
-	default:
+	if isSet {
 		t.AddError(key, key+" is about a limit, and the rule has none", "set max, or remove "+key)
 	}
-}
-
-// resolveOldScan stores ask_without_old_scan only where it has an effect.
-func resolveOldScan(written, t strict.Table, spec *rules.RuleSpec) {
-	if spec.Kind != string(inScanRule) {
-		rejectKeys(written, []string{"ask_without_old_scan"}, `is only for rules of kind "security-scan"`, "remove it")
-	}
-	spec.AsksWithoutOldScan = spec.AsksWithoutOldScan && t.Values()["new_only"] == true
 }

@@ -26,16 +26,6 @@ func (l *planLoader) noteKeysWithoutEffect(t strict.Table, s rules.RuleSpec, opt
 	if t.HasKey("severity") && s.Severity == rules.SeverityCritical && s.EnforcementMode == rules.ModeShadow && t.HasKey("mode") {
 		l.note(s.Name, "severity", `severity has no effect on what happens, because the rule's mode is "shadow"`, "remove one of them")
 	}
-	if s.Kind != string(inScanRule) {
-		return
-	}
-	if t.HasKey("ask_without_old_scan") && !countsOnlyNewFindings(s) {
-		l.note(s.Name, "ask_without_old_scan", "ask_without_old_scan has no effect without new_only", "set new_only = true, or remove it")
-	}
-	if !t.HasKey("new_only") && !countsOnlyNewFindings(s) {
-		l.note(s.Name, "kind", "all findings count, also those that the previous version has too, so a healthy release can page and not pass",
-			`to count what a release adds, set edition = "`+string(latestEdition)+`" or new_only = true. To keep this, set new_only = false`)
-	}
 }
 
 func (l *planLoader) noteWindow(s rules.RuleSpec, options rules.ComponentOptions) {
@@ -58,10 +48,6 @@ func (l *planLoader) listNotes() []planorigin.Note {
 		return nil
 	}
 	p := l.resolvedPlan
-	isOwnKey := len(l.layers) > 0 && l.layers[0].table.HasKey("max_decides")
-	if isOwnKey && l.decodedPlanFile.MaxDecides && !slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return s.MaxDecides }) {
-		l.note("", "max_decides", "max_decides has no effect, because no rule for errors or latency has a max", "set one, or remove it")
-	}
 	for i, a := range p.Authorities {
 		earlier := slices.IndexFunc(p.Authorities[:i], func(earlier rules.AuthorityClause) bool { return hidesException(earlier, a) })
 		if earlier >= 0 {

@@ -21,7 +21,7 @@ func (l *planLoader) selectOwnSigns() {
 	switch {
 	case !f.HasOwnSigns, !f.HasImplicitRules && !l.rootTable.HasKey("error_counters"), l.rootTable.FileErrorCount() > 0:
 		return
-	case f.EnforcementMode == rules.ModeShadow, l.newRulesLimit() == rules.ModeShadow:
+	case f.EnforcementMode == rules.ModeShadow:
 		return
 	case l.daemonConfig != nil && len(l.daemonConfig.PrometheusServers) == 0:
 		return

@@ -17,23 +17,13 @@ func (l *planLoader) mayHavePods() bool {
 	})
 }
 
-// addPodsRule adds the rule pods after the others. Without merge_rules, it has the strongest of their modes.
-func (l *planLoader) addPodsRule(origin rules.RuleOrigin) {
+// addPodsRule adds the rule pods after the others.
+func (l *planLoader) addPodsRule() {
 	kind, exists := findKind(l.componentCatalog.RuleKinds, rules.KindPods)
-	if !exists || !l.decodedPlanFile.HasImplicitRules || !l.mayHavePods() || l.listsDefaultRule(kind.Name) {
+	if !exists || !l.decodedPlanFile.HasImplicitRules || !l.mayHavePods() || l.fileHasRuleEvenIfInvalid(kind.Name) {
 		return
 	}
-	mode, limit := rules.ModeUnset, l.newRulesLimit()
-	for _, spec := range l.resolvedPlan.Rules {
-		mode = max(mode, spec.EnforcementMode)
-	}
-	if l.decodedPlanFile.MergesRules {
-		mode = l.decodedPlanFile.EnforcementMode
-	}
-	if len(l.resolvedPlan.Rules) == 0 { // in shadow mode, it would let every version pass
-		mode, limit, l.usesShortForm = l.decodedPlanFile.EnforcementMode, max(limit, rules.ModeNotify), true
-	}
-	l.addImplicitRule(kind, map[string]any{"kind": kind.Name, "mode": min(mode, limit).String()}, origin)
+	l.addImplicitRule(kind, map[string]any{"kind": kind.Name})
 }
 
 // checkRulesHaveSources is for a daemon that lacks a Prometheus, or a cluster.
@@ -50,4 +40,14 @@ func (l *planLoader) checkRulesHaveSources() {
 			return
 		}
 	}
+}
+
+// withClusterRollbackDefaults takes the table of a rollback. Bakewatch has copies of ConfigMaps only in a cluster that it follows.
+func (l *planLoader) withClusterRollbackDefaults(t strict.Table) strict.Table {
+	_, isTable := t.Values()["with"].(map[string]any)
+	isMalformed := t.HasKey("with") && !isTable
+	if isMalformed || !l.mayHavePods() || l.daemonConfig.Executors[t.StringOrEmpty("use")].Kind.Name != "kubernetes" {
+		return t
+	}
+	return t.WithSubtable("with", t.Subtable("with").WithDefaults(map[string]any{"restore_configmaps": true}, ""))
 }

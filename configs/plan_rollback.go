@@ -16,7 +16,7 @@ func rollbackSpecDefaults() rules.RollbackSpec {
 
 func (l *planLoader) loadRollbacks() {
 	for _, t := range l.rootTable.TableArray("rollback") {
-		t = l.withRollbackRows(t)
+		t = l.withClusterRollbackDefaults(t)
 		file := rollbackSpecDefaults()
 		t.Decode(&file)
 		addErrorIfListEmpty(t, "strategies")

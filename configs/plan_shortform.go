@@ -34,7 +34,6 @@ func (l *planLoader) fillMissingQuestionKeys(t strict.Table, a *rules.AuthorityC
 	if group := l.chooseDefaultVoterGroup(); !t.HasKey("needs") && group != "" {
 		a.RequiredVotesByGroup = map[string]int{group: 1}
 	}
-	l.usesShortForm = l.usesShortForm || !t.HasKey("needs") || !t.HasKey("within") || !t.HasKey("on_timeout")
 }
 
 // chooseDefaultVoterGroup returns "" if the daemon's file has no group that fits.
@@ -50,16 +49,13 @@ func (l *planLoader) chooseDefaultVoterGroup() string {
 	return ""
 }
 
-// useDaemonChannelsIfNone leaves a plan alone that is written out in full and reaches people through
-// their groups. A new channel could confirm a delivery there, and so start a countdown to a rollback.
 func (l *planLoader) useDaemonChannelsIfNone() {
 	p := &l.resolvedPlan
 	if l.team != nil {
 		p.NotificationChannels = fillMissingAudiences(p.NotificationChannels, l.daemonConfig.ChannelsForMessagesWithoutPlan)
 		return
 	}
-	reachesGroups := asksPeople(*p) || len(p.PagingChannelsByGroup) > 0
-	if l.rootTable.HasKey("notify") || !hasNoNotificationChannels(p.NotificationChannels) || reachesGroups && !l.usesShortForm {
+	if l.rootTable.HasKey("notify") || !hasNoNotificationChannels(p.NotificationChannels) {
 		return
 	}
 	p.NotificationChannels = rules.NotificationChannels{ChatChannels: []string{LogChannelName}}

@@ -100,9 +100,6 @@ func (l *planLoader) listSources(merged strict.Table) (sources []planorigin.Sour
 			sources = append(sources, source)
 		}
 	}
-	if len(l.keysOfEdition) > 0 {
-		sources = append(sources, planorigin.Source{Name: l.edition.String(), Keys: l.keysOfEdition})
-	}
 	return sources
 }
 

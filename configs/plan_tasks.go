@@ -8,7 +8,7 @@ import (
 
 // resolveTasks gives the preset's task label to the rules that read its metrics. Written route labels replace it.
 func (l *planLoader) resolveTasks() {
-	if l.decodedPlanFile.SeriesSelection.RouteLabels != nil || l.newRulesLimit() == rules.ModeShadow {
+	if l.decodedPlanFile.SeriesSelection.RouteLabels != nil {
 		return
 	}
 	for _, p := range l.presetsOfRules() {

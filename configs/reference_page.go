@@ -17,7 +17,8 @@ func GenerateConfigReferencePage(c ComponentCatalog) string {
 	planKeys := fmt.Sprint(strict.StructKeyDocs(new(planSettingsDefaults())))
 	r := &referencePageWriter{anchorsByTable: map[string]string{planKeys: "a-plan"}}
 	r.writeParagraph("# Keys of the plan and of the config file")
-	r.writeParagraph("Generated from the code. Other keys are errors. A linked *table* has the keys that are listed there.")
+	r.writeParagraph("Generated from the code. Other keys are errors. A linked *table* has the keys that are listed there. " +
+		"A line that has lost its effect, such as `edition = \"2027\"`, still loads, and `check` says that it can go.")
 	r.writeSection("## A plan", "", &planFileContent{DefaultablePlanSettings: planSettingsDefaults()})
 	r.writeSection("### `[[rule]]`", "Every rule has these keys and those of its kind. Write counters and histograms as selectors, without functions such as `rate()`. "+
 		"PromQL can contain placeholders in label matchers, and `$window` and `$interval` as durations. "+
@@ -25,7 +26,7 @@ func GenerateConfigReferencePage(c ComponentCatalog) string {
 	for _, kind := range c.RuleKinds {
 		remark := ""
 		if phrase.Kind(kind.Name) != kind.Name {
-			remark = fmt.Sprintf("Its former name `%s` still works, and JSON and metrics keep it.", kind.Name)
+			remark = fmt.Sprintf("JSON and metrics call it `%s`.", kind.Name)
 		}
 		r.writeSection(fmt.Sprintf("#### `kind = %q`", phrase.Kind(kind.Name)), remark, kind.NewDefaultOptions())
 	}

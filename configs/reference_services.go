@@ -141,22 +141,11 @@ func (c ComponentCatalog) unusableReferenceServiceWarnings(p rules.Plan, service
 	for _, spec := range p.WithoutGuesses().Rules {
 		for _, environment := range environments {
 			reason := c.newReferenceServiceForRule(p, spec, service, environment, services[service]).MissingReason
-			if reason != "" && c.canRuleUseReferenceServices(spec) && !spec.IsAddedErrorRule() {
+			if reason != "" && c.canRuleUseReferenceServices(spec) {
 				warning.Message = "reference_services: " + strings.TrimSuffix(reason, ".")
 				problems = append(problems, warning)
 			}
 		}
 	}
 	return problems
-}
-
-// renameWeatherKey reads weather as reference_services.
-func renameWeatherKey(t strict.Table) strict.Table {
-	if !t.HasKey("weather") {
-		return t
-	}
-	if t.HasKey("reference_services") {
-		t.AddError("weather", "weather is another name for reference_services", "remove one of them")
-	}
-	return t.WithDefaultAtKey("reference_services", t.Values()["weather"], "weather").WithoutKeys("weather")
 }

@@ -17,10 +17,7 @@ const jsonSchemaVersionURL = "https://json-schema.org/draft/2020-12/schema"
 func PlanJSONSchema(c ComponentCatalog) ([]byte, error) {
 	plan := strict.GenerateSchema(&planFileContent{DefaultablePlanSettings: planSettingsDefaults()})
 	addPlanSectionSchemas(plan, c)
-	// A rule can take its kind only from a template or a default rule.
-	has := func(key string) strict.JSONSchemaMap { return schemaWithRequiredKeys(strict.JSONSchemaMap{}, key) }
-	plan["if"] = strict.JSONSchemaMap{"anyOf": []strict.JSONSchemaMap{has("extends"), has("merge_rules"), has("edition")}}
-	plan["else"] = strict.JSONSchemaMap{"properties": strict.JSONSchemaMap{"rule": strict.JSONSchemaMap{"items": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "kind")}}}
+	// A rule can take its kind from a template or a default rule.
 	rule := schemaProperties(plan)["rule"].(strict.JSONSchemaMap) //nolint:forcetypeassert // every property is one
 	rule["items"] = strict.JSONSchemaMap{"if": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "kind"), "then": rule["items"], "else": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "name")}
 	return encodeSchema(schemaWithRequiredKeys(plan, "service", "owner"), "A rollback plan of Bakewatch")
@@ -28,8 +25,8 @@ func PlanJSONSchema(c ComponentCatalog) ([]byte, error) {
 
 // addPlanSectionSchemas completes the schema of a plan or a template.
 func addPlanSectionSchemas(plan strict.JSONSchemaMap, c ComponentCatalog) {
-	properties := schemaProperties(plan)
-	properties["rule"] = tableArraySchema(properties["rule"], oneOfKindsSchema("kind", c.RuleKinds, &ruleTOMLSection{}))
+	properties := schemaProperties(inPlan.addToSchema(plan))
+	properties["rule"] = tableArraySchema(properties["rule"], oneOfKindsSchema("kind", c.RuleKinds, inRule.addToSchema(strict.GenerateSchema(&ruleTOMLSection{}))))
 	properties["rollback"] = tableArraySchema(properties["rollback"], schemaWithRequiredKeys(strict.GenerateSchema(new(rollbackSpecDefaults())), "use"))
 	properties["authority"] = tableArraySchema(properties["authority"], schemaWithRequiredKeys(strict.GenerateSchema(new(authorityClauseDefaults())), "decide"))
 }
@@ -37,14 +34,14 @@ func addPlanSectionSchemas(plan strict.JSONSchemaMap, c ComponentCatalog) {
 // DaemonConfigJSONSchema returns the JSON Schema of the daemon's file.
 func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	daemon := strict.GenerateSchema(daemonConfigDefaults(""))
-	properties := schemaProperties(daemon)
-	properties["defaults"] = strict.GenerateSchema(new(planSettingsDefaults()))
+	properties := schemaProperties(inConfigFile.addToSchema(daemon))
+	http := schemaProperties(inHTTP.addToSchema(properties["http"].(strict.JSONSchemaMap))) //nolint:forcetypeassert // every property is one
+	properties["defaults"] = inPlan.addToSchema(strict.GenerateSchema(new(planSettingsDefaults())))
 	properties["prometheus"] = namedTablesSchema(properties["prometheus"], strict.GenerateSchema(new(prometheusServerConfigDefaults())))
-	properties["channel"] = namedTablesSchema(properties["channel"], oneOfKindsSchema("use", c.ChannelKinds, c.newCommonChannelOptionsOrEmpty()))
+	properties["channel"] = namedTablesSchema(properties["channel"], oneOfKindsSchema("use", c.ChannelKinds, inChannel.addToSchema(strict.GenerateSchema(c.newCommonChannelOptionsOrEmpty()))))
 	properties["executor"] = namedTablesSchema(properties["executor"], oneOfKindsSchema("use", c.ExecutorKinds, nil))
 	properties["schedule"] = copySchemaDescription(properties["schedule"], onCallProvidersSchema(c))
 	if c.NewOIDCOptions != nil {
-		http := schemaProperties(properties["http"].(strict.JSONSchemaMap)) //nolint:forcetypeassert // every property is one
 		http["oidc"] = copySchemaDescription(http["oidc"], strict.GenerateSchema(c.NewOIDCOptions()))
 	}
 	properties["preset"] = namedTablesSchema(properties["preset"], strict.GenerateSchema(&instrumentationPreset{}))
@@ -54,7 +51,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	properties["team"] = namedTablesSchema(properties["team"], strict.GenerateSchema(&team{}))
 	properties["workloads"] = namedTablesSchema(properties["workloads"], strict.GenerateSchema(new(workloadBlockDefaults())))
 	properties["logs"] = namedTablesSchema(properties["logs"], schemaWithRequiredKeys(strict.GenerateSchema(new(logSourceDefaults())), "use"))
-	properties["events"] = namedTablesSchema(properties["events"], strict.GenerateSchema(&eventsource.Source{}))
+	properties["events"] = namedTablesSchema(properties["events"], inSource.addToSchema(strict.GenerateSchema(&eventsource.Source{})))
 	properties["calendar"] = namedTablesSchema(properties["calendar"], strict.GenerateSchema(new(calendarSectionDefaults())))
 	policy := strict.GenerateSchema(&policyTOMLSection{})
 	policy["anyOf"] = []strict.JSONSchemaMap{schemaWithRequiredKeys(strict.JSONSchemaMap{}, "most"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "ready")}
@@ -67,13 +64,13 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 }
 
 // oneOfKindsSchema returns the schema of a table whose other keys depend on the value of key.
-func oneOfKindsSchema(key string, kinds []rules.ComponentKind, common any) strict.JSONSchemaMap {
+func oneOfKindsSchema(key string, kinds []rules.ComponentKind, common strict.JSONSchemaMap) strict.JSONSchemaMap {
 	choices := make([]strict.JSONSchemaMap, 0, len(kinds))
 	for _, kind := range kinds {
 		for _, name := range slices.Compact([]string{phrase.Kind(kind.Name), kind.Name}) {
 			own := strict.GenerateSchema(kind.NewDefaultOptions())
 			if common != nil {
-				own = strict.MergeSchemas(strict.GenerateSchema(common), own)
+				own = strict.MergeSchemas(common, own)
 			}
 			schemaProperties(own)[key] = strict.JSONSchemaMap{"const": name}
 			choices = append(choices, schemaWithRequiredKeys(own, key))

@@ -117,7 +117,7 @@ func (l *planLoader) applyTeam() {
 		keys = keys.WithDefaultAtKey("extends", l.team.Template, "template")
 	}
 	l.addLayer(l.team.String(), keys)
-	l.rootTable, l.usesShortForm = mergePlanWithTemplate(l.rootTable, keys), true
+	l.rootTable = mergePlanWithTemplate(l.rootTable, keys)
 }
 
 // fillMissingAudiences keeps a team that sets its own chat from losing the pager.

@@ -105,7 +105,7 @@ func TestMistakesInATeamRejectTheFile(t *testing.T) {
 func TestExplainSaysWhereEachValueComesFrom(t *testing.T) {
 	h, catalog := newConfigFixture(t, nil), newCatalogWithFakeIntegrations()
 	writeFiles(t, h.configDir, map[string]string{
-		"bakewatch.toml": companyTOML + "[defaults]\nbake = '1h'\nmode = 'notify'", "plans/pay/a.toml": ownedPlan("a", "payments", "merge_rules = true\nrule = [{ kind = 'latency', max = '1s' }]"),
+		"bakewatch.toml": companyTOML + "[defaults]\nbake = '1h'\nmode = 'notify'", "plans/pay/a.toml": ownedPlan("a", "payments", "rule = [{ kind = 'latency', max = '1s' }]"),
 	})
 	catalog.KeepsSources = true
 	d, _ := configs.LoadDaemonConfig(h.daemonConfigFilePath(), catalog)

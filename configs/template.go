@@ -16,7 +16,7 @@ type templateSection struct {
 }
 
 // keysOnlyForPlans describe one service, or would chain templates.
-var keysOnlyForPlans = []string{"service", "owner", "aliases", "depends_on", "reference_services", "weather", "extends"}
+var keysOnlyForPlans = []string{"service", "owner", "aliases", "depends_on", "reference_services", "extends"}
 
 // loadTemplateSections reads every [template.NAME]. It reports what is wrong whatever a plan adds, so that
 // such a mistake rejects the daemon's file instead of breaking every plan.
@@ -58,7 +58,7 @@ func (l *planLoader) checkTemplateRule(t strict.Table) {
 		return
 	}
 	options := kind.NewDefaultOptions()
-	t.Decode(&ruleTOMLSection{}, options)
+	withScanDefaults(t, kind.Name).Decode(&ruleTOMLSection{}, options)
 	t.IgnoringMissingKeys().AddJoinedErrors(options.Check())
 }
 
@@ -98,6 +98,6 @@ func (l *planLoader) applyTemplate() (ok bool) {
 		return false
 	}
 	l.addLayer("[template."+name+"]", template)
-	l.rootTable, l.usesShortForm = mergePlanWithTemplate(l.rootTable, template), true
+	l.rootTable = mergePlanWithTemplate(l.rootTable, template)
 	return true
 }

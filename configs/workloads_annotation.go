@@ -24,6 +24,8 @@ func checkKeysToSet(t strict.Table, names []string) {
 		switch {
 		case slices.Contains(keysFixedForWorkloads, path[0]), readsLocalData(path[len(path)-1]):
 			t.AddError(key, fmt.Sprintf("may_set: no workload may set %q", strict.ShortenText(name)), "remove it, and give such a workload another template or a plan file")
+		case inPlan.hasKey(name), path[0] == "rule" && inRule.hasKey(path[len(path)-1]):
+			t.AddNote(key, fmt.Sprintf("may_set: %s has no effect", strict.ShortenText(name)), "remove it")
 		case !slices.Contains(known, path[0]):
 			t.AddError(key, fmt.Sprintf("may_set: %q is not a key of a plan", strict.ShortenText(name)), cmp.Or(strict.DidYouMeanHint(path[0], known), `write it like "bake" or "rule.latency.max"`))
 		}
@@ -84,7 +86,8 @@ func parseAnnotation(path, text string) (file *strict.TOMLFile, ok bool) {
 		}}}, false
 	}
 	file, ok = strict.ParseTOMLFileContent(path, []byte(text))
-	renamePlanKeys(file.RootTable())
+	updatePlanKeys(file.RootTable())
+	file.RootTable().VisitTables("rule.*", inRule.dropKeys) // as in rule.NAME.KEY
 	return file, ok
 }
 

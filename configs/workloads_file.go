@@ -41,7 +41,6 @@ func (s LoadedConfig) withFoundMetrics(plan rules.Plan, w Workload, c ComponentC
 		return plan
 	}
 	l := d.newWorkloadLoader(workloadBlock{}, w, c)
-	l.usesShortForm = false
 	file, ok := l.parseAndExtend(d.resolvePath(plan.File), []byte(text))
 	if !ok {
 		return plan

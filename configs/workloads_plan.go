@@ -64,7 +64,7 @@ type workloadLoader struct {
 
 func (d *DaemonConfig) newWorkloadLoader(b workloadBlock, w Workload, c ComponentCatalog) *workloadLoader {
 	c.DryRunRollback = nil
-	return &workloadLoader{planLoader{daemonConfig: d, componentCatalog: c, instrumentationPresets: d.instrumentationPresets, planFolders: d.planFolders(), usesShortForm: true}, w, b}
+	return &workloadLoader{planLoader{daemonConfig: d, componentCatalog: c, instrumentationPresets: d.instrumentationPresets, planFolders: d.planFolders()}, w, b}
 }
 
 // loadWorkloadPlan leaves out an annotation that has a mistake, so that the workload is still watched.
@@ -101,7 +101,6 @@ func (l *workloadLoader) load(path, annotation string) Problems {
 		return file.Problems.WithoutWarnings()
 	}
 	l.addLayer("the annotation "+planorigin.Annotation, l.rootTable)
-	l.rootTable = renameWeatherKey(l.rootTable)
 	l.extendTemplate()
 	l.dropUnwantedGuess()
 	l.selectSeries()
@@ -134,10 +133,6 @@ func (l *workloadLoader) extendTemplate() {
 		}
 	}
 	name := d.templateOfWorkload(l.block, l.Workload)
-	template := d.templates[name]
-	if l.rootTable.HasKey("rule") && !template.HasKey("rule") { // or the annotation's rules would replace the preset's
-		l.set("merge_rules", true)
-	}
 	if name != "" {
 		l.set("extends", name)
 	}

@@ -34,8 +34,6 @@ type Plan struct {
 	MinBakeDuration    Duration `json:"bake_min"`
 	MaxRolloutDuration Duration `json:"roll_out"`
 	MaxBlindDuration   Duration `json:"blind_for"`
-	// WaitsForInstances lets an event wait for its rollout.
-	WaitsForInstances bool `json:"wait_for_instances,omitempty"`
 	// WatchesEdits makes a restart after an edit of a ConfigMap a release.
 	WatchesEdits bool `json:"watch_configmaps,omitempty"`
 	// WaitIfUnsure is how long a rollback waits for a start, or for late trouble to end; nil: the default.
@@ -64,8 +62,6 @@ type Plan struct {
 
 	// LaterLooks are when a live version is looked at again; nil: the default.
 	LaterLooks []string `json:"later_looks,omitzero"`
-	// MergesRules means that a further [[rule]] would take no other away.
-	MergesRules bool `json:"merge_rules,omitempty"`
 
 	// StageSpecs has the stages that the plan names. See StageBakeDuration for others.
 	StageSpecs []StageSpec `json:"stages,omitempty"`
@@ -101,6 +97,8 @@ type Plan struct {
 	Ready *ReadySpec `json:"ready,omitempty"`
 	// Origin says where its values come from, and whether a mistake keeps it from acting without people.
 	Origin planorigin.Origin `json:"origin,omitzero"`
+
+	formerPlanFields
 }
 
 // FindRule returns the rule with this name.

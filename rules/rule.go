@@ -64,8 +64,6 @@ type Evaluation struct {
 	BakeEndVerdictIfInconclusive Verdict `json:"at_end,omitempty"`
 	// IsProvenHealthy means that there is enough evidence to end the bake early.
 	IsProvenHealthy bool `json:"proved,omitempty"`
-	// IsHeldBack means that the daemon's new_rules keeps this breach from having consequences. It doesn't stop a pass.
-	IsHeldBack bool `json:"held_back,omitempty"`
 	// IsUsuallyIdle means that the service has few requests or none at this time on other days too.
 	IsUsuallyIdle bool `json:"usually_idle,omitempty"`
 	// TroubleSeenAt is when the target of a rollback last had trouble. Rules don't set it.
@@ -101,6 +99,8 @@ type Evaluation struct {
 	Figures []Figure `json:"-"`
 	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
 	Curve *Curve `json:"plot,omitempty"`
+
+	formerEvaluationFields
 }
 
 // LimitPower lowers MaxPower for a reason that time doesn't take away.
@@ -230,8 +230,7 @@ type RuleSpec struct {
 	RegressionMargin    Margin             `json:"worse_by,omitzero" toml:"worse_by" doc:"Smallest difference that matters, such as 1.25x or +0.1pp. Default: 1.25x."`
 	RequiredImprovement Margin             `json:"better_by,omitzero" toml:"better_by" doc:"Instead of worse_by: how much better the version must be, such as 1.1x or +0.5pp. The rule is breached once it's proven not to be."`
 
-	By                 []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A rollback for a finding there needs approval. To let it roll back, set severity to critical. [] judges only the sum."`
-	AsksWithoutOldScan bool     `json:"ask_without_old_scan,omitempty" toml:"ask_without_old_scan" doc:"For security-scan with new_only: if the previous version has no scan, count all findings and ask at most, instead of having no data. Default: true in edition 2027."`
+	By []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A rollback for a finding there needs approval. To let it roll back, set severity to critical. [] judges only the sum."`
 
 	// JudgesRoutes is set when a plan is loaded, unless by is [].
 	JudgesRoutes bool `json:"by_route,omitempty"`
@@ -253,25 +252,23 @@ type RuleSpec struct {
 	IsRaised bool `json:"raised,omitempty"`
 	// IsLimitOverWindow means that the plan writes a window beside the max of a test. The limit is kept while the value over that is.
 	IsLimitOverWindow bool `json:"max_over_window,omitempty"`
-	// MaxDecides is the plan's max_decides, for a rule on errors or latency that has a max.
+	// MaxDecides is set for a rule on errors or latency that has a max. Plans up to 0.6.0 may lack it: a smaller regression is a breach there.
 	MaxDecides bool `json:"max_decides,omitempty"`
 	// RefusalsRollBack is the plan's refusals_roll_back, for a rule of the kind work.
 	RefusalsRollBack bool `json:"refusals_roll_back,omitempty"`
-	// MaxFor and MaxMinRequests are the for and min_requests of a test. Older builds refuse those in their usual places.
+	// MaxFor and MaxMinRequests are the for and min_requests of a test. Only a threshold has those in their usual places.
 	MaxFor         Duration `json:"max_for,omitempty"`
 	MaxMinRequests int      `json:"max_min_requests,omitempty"`
 	// WarmUpSource is empty if the warm-up belongs to the version as a whole.
 	WarmUpSource WarmUpSource `json:"warm_up_from,omitempty"`
 	// EndsWarmUpEarly is set at the quick pace, unless the plan writes a warm_up.
 	EndsWarmUpEarly bool `json:"quick,omitempty"`
-	// IsHeldBack means that the rule only notifies, as the daemon's new_rules demands.
-	IsHeldBack bool `json:"held_back,omitempty"`
-	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.
-	DistributionMode EnforcementMode `json:"distribution,omitempty"`
 
 	// Canary is set for rules of requests if their preset has a canary label.
 	Canary CanaryMark `json:"canary,omitzero"`
 
 	// Options are the options of the kind. Package kinds decodes them.
 	Options json.RawMessage `json:"options"`
+
+	formerRuleFields
 }

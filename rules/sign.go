@@ -1,5 +1,7 @@
 package rules
 
+import "encoding/json"
+
 import "time"
 
 // The kinds of rules that look for signs of life. Plans get them without listing them.
@@ -23,11 +25,19 @@ func (s RuleSpec) IsSideRule() bool {
 // RuleOrigin says why a plan has a rule that it doesn't list; empty: it lists the rule.
 type RuleOrigin string
 
-// The origins.
-const (
-	OriginPreset RuleOrigin = "preset" // the plan lists no rule, or merges its rules
-	OriginAdded  RuleOrigin = "added"  // the plan lists others, so this one never rolls back without people
-)
+// OriginPreset is that of a default rule.
+const OriginPreset RuleOrigin = "preset"
+
+// KindSecurityScan is the kind of rule that judges a scanner's findings.
+const KindSecurityScan = "security-scan"
+
+// CountsOnlyNewFindings reports whether the rule judges a scan with new_only.
+func (s RuleSpec) CountsOnlyNewFindings() bool {
+	var options struct {
+		NewOnly bool `json:"new_only"`
+	}
+	return s.Kind == KindSecurityScan && json.Unmarshal(s.Options, &options) == nil && options.NewOnly
+}
 
 // WatchesLife reports whether the rule is of KindWork, KindInstances or KindPods.
 func (s RuleSpec) WatchesLife() bool {

@@ -37,7 +37,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	if w.waitsForCatchUp(in, w.BakeEndsAt()) {
 		return Entry{}, false
 	}
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, in.EvaluationRound.Evaluations))
+	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(in.EvaluationRound.Evaluations))
 	switch {
 	case w.isCoveredByVote(in.EvaluationRound.Evaluations):
 		return l.newWatchClosedEntry(in.Now, OutcomeKeptByVotes, "Kept by vote."), true

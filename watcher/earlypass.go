@@ -11,7 +11,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // This file says when people can pass a version early, and when that stops to count. Package earlypass counts their votes.
@@ -72,7 +71,7 @@ func describeLackForPass(l Lane, in LaneInput) string {
 		return "Its regression may come back: " + w.trouble.symptom
 	}
 	var lacking []rules.Evaluation
-	for _, e := range verdictsForPass(w.Plan, in.LastEvaluations) {
+	for _, e := range withVerdictsAtBakeEnd(in.LastEvaluations) {
 		spec, _ := w.Plan.FindRule(e.RuleName)
 		isWorse := e.Sign == rules.SignColdStart || guard.IsOnlyWithinMax(e.Reasoning)
 		switch {
@@ -94,9 +93,7 @@ func isYetToAppear(l Lane, in LaneInput) bool {
 	if w.start.arrival != "" || seen == nil || !mayFindStart(w) {
 		return w.start.arrival.IsPending()
 	}
-	arrival := findSighting(l, in, seen).arrival
-	isWaitedFor := arrival.IsPending() && w.Plan.WaitsForInstances
-	return arrival == history.Awaited || isWaitedFor
+	return findSighting(l, in, seen).arrival.IsPending()
 }
 
 func newPassVoteNote(l Lane, in LaneInput) (Entry, bool) {

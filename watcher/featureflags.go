@@ -62,7 +62,7 @@ func planForFlag(plan *rules.Plan) *rules.Plan {
 	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool {
 		return r.Kind == "traffic" || r.WatchesLife() && !watchesInstances(r) || r.Kind == rules.KindResources
 	})
-	hasOwnRule := slices.ContainsFunc(forFlag.WithoutGuesses().Rules, func(r rules.RuleSpec) bool { return !r.IsAddedErrorRule() && !watchesInstances(r) })
+	hasOwnRule := slices.ContainsFunc(forFlag.WithoutGuesses().Rules, func(r rules.RuleSpec) bool { return !watchesInstances(r) })
 	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0 || s.PodLabel != ""
 	if !selectsVersions && !slices.ContainsFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.WatchesLife() || r.IsSideRule() }) || !hasOwnRule { // a watch without rules would pass
 		return plan

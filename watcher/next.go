@@ -235,7 +235,7 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 }
 
 func (w *Watch) isFirstBreachSinceMissingData(ruling authority.Ruling) bool {
-	breached, _ := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, ruling.Evaluations))
+	breached, _ := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(ruling.Evaluations))
 	return breached != "" && w.Ruling.IsForMissingData && !w.isEnforcedRuleBreached()
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
-// This file has the findings that don't stop a pass: trouble that has ended, and what new_rules holds back.
+// This file has the trouble that doesn't stop a pass, because it has ended.
 
 // breachesOfPattern are more than an outage and its relapse.
 const breachesOfPattern = 3
@@ -64,24 +64,7 @@ func (t pastTrouble) mayBeOutage() bool {
 
 func stopsPass(plan *rules.Plan, e rules.Evaluation) bool {
 	spec, _ := plan.FindRule(e.RuleName)
-	return e.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && e.Sign != rules.SignNotJudged && !isHeldBack(plan, e)
-}
-
-// isHeldBack is false for a version that does no work, because no other rule can judge that one.
-func isHeldBack(plan *rules.Plan, e rules.Evaluation) bool {
-	spec, _ := plan.FindRule(e.RuleName)
-	return e.Verdict == rules.VerdictBreached && (e.IsHeldBack || spec.IsHeldBack) && !e.Sign.MeansNoWork()
-}
-
-// verdictsForPass are those of a bake's end, in which a finding that is held back counts as healthy.
-func verdictsForPass(plan *rules.Plan, evaluations []rules.Evaluation) []rules.Evaluation {
-	evaluations = withVerdictsAtBakeEnd(evaluations)
-	for i, e := range evaluations {
-		if isHeldBack(plan, e) {
-			evaluations[i].Verdict = rules.VerdictHealthy
-		}
-	}
-	return evaluations
+	return e.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && e.Sign != rules.SignNotJudged
 }
 
 // mayBeOverSoon reports whether each breach has ended, or is doubted by a guard and is no older than most outages get.
@@ -106,5 +89,5 @@ func isSilenceAgainst(w *Watch, evaluations []rules.Evaluation) bool {
 
 // hasOutlivedTrouble ends an extension that trouble has caused, as soon as the rules have cleared the version.
 func hasOutlivedTrouble(w *Watch, now time.Time, evaluations []rules.Evaluation) bool {
-	return w.BakeExtensionCount > 0 && w.trouble.mayBeOutage() && !w.hasJustRecovered(now) && wouldPass(w, verdictsForPass(w.Plan, evaluations))
+	return w.BakeExtensionCount > 0 && w.trouble.mayBeOutage() && !w.hasJustRecovered(now) && wouldPass(w, withVerdictsAtBakeEnd(evaluations))
 }

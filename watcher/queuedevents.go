@@ -14,7 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
-// With wait_for_instances, an event doesn't end the watch of the version that serves. It waits in the ledger's queue until its
+// An event doesn't end the watch of the version that serves. It waits in the ledger's queue until its
 // instances appear, or that watch ends. Then it is handled as if it had just come.
 
 // Beyond these limits, the queue is handled at once. Every entry that opens or closes a watch carries it.
@@ -26,7 +26,7 @@ const (
 // mustQueue is for an event that would open a watch.
 func mustQueue(l Lane, d rules.Deployment, in LaneInput) bool {
 	plan := in.DeploymentEvent.Plan
-	return plan.WaitsForInstances && l.OpenWatch != nil && l.OpenWatch.RollbackDecision == nil && mayWait(l, d, plan) && !mayHaveCome(l, d, in)
+	return l.OpenWatch != nil && l.OpenWatch.RollbackDecision == nil && mayWait(l, d, plan) && !mayHaveCome(l, d, in)
 }
 
 // mayWait is false if no witness would see the version come, and for a change that has been made for good already.

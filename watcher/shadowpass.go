@@ -37,7 +37,7 @@ type objection struct{ reason, withheld string }
 
 func (l Lane) describeWhyNoEnforcedPass(in LaneInput) objection {
 	enforced, evaluations := l.asIfEnforced(), in.EvaluationRound.Evaluations
-	verdicts := verdictsForPass(enforced.OpenWatch.Plan, evaluations)
+	verdicts := withVerdictsAtBakeEnd(evaluations)
 	breached, unjudged := enforced.OpenWatch.OneBreachedAndOneUnjudgedReason(verdicts)
 	isBlind := func(e rules.Evaluation) bool {
 		return e.Verdict != rules.VerdictHealthy && e.Verdict != rules.VerdictInconclusive && e.Sign != rules.SignNotJudged

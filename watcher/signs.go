@@ -45,7 +45,7 @@ func (l Lane) newSignNote(in LaneInput) (Entry, bool) {
 		}
 		switch spec, _ := w.Plan.FindRule(e.RuleName); {
 		case spec.EnforcementMode == rules.ModeShadow, spec.WatchesLife() && spec.Origin != "" && (spec.Kind != rules.KindPods || e.Sign == rules.SignNotJudged), isQuiet(w.Plan, e):
-		case spec.IsAddedErrorRule(), spec.Origin == rules.OriginExceptions:
+		case spec.Origin == rules.OriginExceptions:
 		case e.Verdict == rules.VerdictInconclusive && !w.wasColdStartNoted:
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicColdStart, Text: e.Summarize()}, true
 		case e.Verdict == rules.VerdictNoData && !slices.Contains(w.rulesNotedWithoutData, e.RuleName) && w.shouldHaveData(evaluations, e.EvaluatedInstant):
@@ -104,10 +104,6 @@ func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) s
 	for _, e := range evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); spec.Origin == rules.OriginShape && e.Verdict == rules.VerdictBreached {
 			text += fmt.Sprintf(" Rule %q is still breached, but a guess holds no version back. %s", phrase.Rule(w.Plan, e.RuleName), e.Summarize())
-			continue
-		}
-		if isHeldBack(w.Plan, e) {
-			text += fmt.Sprintf(" Rule %q is still breached, but new_rules holds that back. %s", phrase.Rule(w.Plan, e.RuleName), e.Summarize())
 			continue
 		}
 		if hasTaskFinding(w.Plan, e) {

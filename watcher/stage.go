@@ -97,7 +97,7 @@ func (l Lane) newStagePassOrHoldEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	over := !in.Now.Before(w.stageBakeEndsAt().Add(in.EvaluationRound.Lateness))
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, in.EvaluationRound.Evaluations))
+	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(in.EvaluationRound.Evaluations))
 	switch {
 	case !w.Stage.PassedAt.IsZero():
 		reason := cmp.Or(breached, w.describeHold(in.EvaluationRound.Evaluations))

@@ -16,7 +16,7 @@ import (
 )
 
 // A watch has one start, Deployment.OccurredAt. It is the event's time until the instances show another. A late event moves it
-// back for every plan. With wait_for_instances, an early event waits, and the start moves to when they come.
+// back. An early event waits, and the start moves to when they come.
 
 // rolloutsToGiveUp is how many times roll_out a version is awaited. People are paged after the first.
 const rolloutsToGiveUp = 3
@@ -86,8 +86,6 @@ func newStartNote(l Lane, in LaneInput) (Entry, bool) {
 	case found.arrival == history.Arrived && isOlderThanPast(l, found, seen):
 		text := fmt.Sprintf("%s has served for over %s before its event. Bakewatch counts from the event, so it compares the version with itself.", w.Deployment.Version, rules.Duration(maxLookBack))
 		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Unclear}, text), true
-	case !w.Plan.WaitsForInstances:
-		return Entry{}, false
 	case found.arrival == history.Arrived:
 		return newArrivalNote(w, found, seen.At)
 	}
@@ -203,7 +201,7 @@ func findRolloutBeginning(w *Watch) time.Time { return later(w.OpenedAt, w.moved
 // mayYetArrive keeps the executor's answer from being told as a mismatch, while an early event explains it.
 func mayYetArrive(l Lane, live string, now time.Time) bool {
 	w := l.OpenWatch
-	if w == nil || !w.Plan.WaitsForInstances {
+	if w == nil {
 		return false
 	}
 	isYoung := w.start.arrival == "" && now.Sub(w.OpenedAt) < usualAnnouncementDelay
@@ -288,9 +286,6 @@ func withoutServingTarget(l Lane, in LaneInput, c authority.RulingInput) authori
 	isMissing := found.arrival == history.Awaited || hasJustCome
 	if isMissing && seen.LabelsTell && c.RollbackTarget.Version == w.Deployment.PreviousVersion {
 		reason := w.Deployment.PreviousVersion + " still serves, so there is nothing to undo."
-		if !w.Plan.WaitsForInstances {
-			reason += " If events come before their rollouts, set wait_for_instances = true in the plan."
-		}
 		c.RollbackTarget = authority.RollbackTarget{MissingReason: reason}
 	}
 	return c

@@ -47,7 +47,7 @@ func (l Lane) waitsForGuards(in LaneInput, end time.Time) bool {
 	if !in.Now.Before(end.Add(maxGuardWait)) {
 		return false
 	}
-	breached, _ := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, evaluations))
+	breached, _ := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(evaluations))
 	if breached == "" || slices.ContainsFunc(evaluations, waitsQuietly) {
 		return w.describeHold(evaluations) != ""
 	}

@@ -212,7 +212,7 @@ func (w *Watch) IsBreached() bool {
 	return w.Ruling.DecidingRuleName != "" && !w.Ruling.IsForMissingData
 }
 
-// isEnforcedRuleBreached reports whether a rule that isn't in shadow mode or held back was breached at the last ruling.
+// isEnforcedRuleBreached reports whether a rule that isn't in shadow mode was breached at the last ruling.
 func (w *Watch) isEnforcedRuleBreached() bool {
 	return w.hasBreachIn(w.Ruling.Evaluations)
 }

@@ -56,7 +56,7 @@ func findAutoAuthority(c RulingInput, breaches []rulingTrigger, hasVoters bool) 
 		isBreached := slices.ContainsFunc(breaches, func(t rulingTrigger) bool {
 			return t.ruleSpec.Name == spec.Name && t.evaluation.Verdict == rules.VerdictBreached
 		})
-		isAuto := min(clause.Power, spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded
+		isAuto := min(clause.Power, spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && !spec.WasDeniedRollbacks()
 		if isAuto && (!hasVoters || isBreached || len(clause.RuleNames) == 0) {
 			return index
 		}

@@ -16,22 +16,18 @@ const servicesOfDay = 40
 func measureDayOnCall() error {
 	defer debug.SetGCPercent(debug.SetGCPercent(drawGCPercent))
 	first := firstSeed.or(publishedOnCallSeed)
-	without, err := playDayOnCall(first, false)
+	report, err := playDayOnCall(first)
 	if err != nil {
 		return err
 	}
-	with, err := playDayOnCall(first, true)
-	if err != nil {
-		return err
-	}
-	return outputReport("oncall", oncall.FormatReport(first, without, with))
+	return outputReport("oncall", oncall.FormatReport(first, report))
 }
 
-func playDayOnCall(first uint64, hasEdition bool) (oncall.Report, error) {
-	ctx, day := context.Background(), oncall.Day{HasEdition: hasEdition}
+func playDayOnCall(first uint64) (oncall.Report, error) {
+	ctx, day := context.Background(), oncall.Day{}
 	for i := range chooseSeedCount(servicesOfDay) {
 		shift := draw.NewShift(first + uint64(i))
-		result, err := shift.Judge(ctx, hasEdition)
+		result, err := shift.Judge(ctx)
 		if err != nil {
 			return oncall.Report{}, fmt.Errorf("%s: %w", shift, err)
 		}
@@ -50,7 +46,7 @@ func playDayOnCall(first uint64, hasEdition bool) (oncall.Report, error) {
 		return report, err
 	}
 	for _, fault := range report.ListFaults() {
-		fmt.Fprintf(os.Stderr, "edition=%t %s\n", hasEdition, fault)
+		fmt.Fprintln(os.Stderr, fault)
 	}
 	return report, nil
 }

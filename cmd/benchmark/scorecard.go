@@ -39,20 +39,15 @@ func recordScorecard() error {
 		}
 	}
 	debug.SetGCPercent(drawGCPercent)
-	card := draw.WithoutEdition
-	if *hasEdition {
-		card = draw.WithEdition
-	}
 	if million > 0 {
-		return printSeeds(chosen, card.PlanLines, os.Stdout)
+		return printSeeds(chosen, os.Stdout)
 	}
-	card.File = drawFolder + card.File
-	return recordSeeds(card, chosen, *mayTurnWrong, os.Stdout)
+	return recordSeeds(drawFolder+draw.ScorecardFile, chosen, *mayTurnWrong, os.Stdout)
 }
 
-func scoreSeeds(seeds []draw.Scored, planLines string) (lines []scorecard.Line, _ error) {
+func scoreSeeds(seeds []draw.Scored) (lines []scorecard.Line, _ error) {
 	for _, seed := range seeds {
-		line, _, err := seed.Score(context.Background(), planLines)
+		line, _, err := seed.Score(context.Background(), "")
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", seed, err)
 		}
@@ -62,8 +57,8 @@ func scoreSeeds(seeds []draw.Scored, planLines string) (lines []scorecard.Line, 
 }
 
 // printSeeds is for seeds that have no record. Compare its output with that of another build.
-func printSeeds(seeds []draw.Scored, planLines string, out io.Writer) error {
-	lines, err := scoreSeeds(seeds, planLines)
+func printSeeds(seeds []draw.Scored, out io.Writer) error {
+	lines, err := scoreSeeds(seeds)
 	if err != nil {
 		return err
 	}
@@ -75,16 +70,16 @@ func printSeeds(seeds []draw.Scored, planLines string, out io.Writer) error {
 }
 
 // recordSeeds writes their lines anew, and prints what has changed.
-func recordSeeds(record draw.Scorecard, seeds []draw.Scored, mayTurnWrong bool, out io.Writer) error {
-	text, err := os.ReadFile(record.File)
+func recordSeeds(file string, seeds []draw.Scored, mayTurnWrong bool, out io.Writer) error {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("%w: run this in the repository's root", err)
 	}
 	card, err := scorecard.Parse(string(text))
 	if err != nil {
-		return fmt.Errorf("%s: %w", record.File, err)
+		return fmt.Errorf("%s: %w", file, err)
 	}
-	lines, err := scoreSeeds(seeds, record.PlanLines)
+	lines, err := scoreSeeds(seeds)
 	if err != nil {
 		return err
 	}
@@ -100,5 +95,5 @@ func recordSeeds(record draw.Scorecard, seeds []draw.Scored, mayTurnWrong bool, 
 	for _, seed := range draw.ListScored(draw.ScoredSeeds) {
 		names = append(names, seed.Name())
 	}
-	return os.WriteFile(record.File, []byte(card.Format(names)), 0o644)
+	return os.WriteFile(file, []byte(card.Format(names)), 0o644)
 }

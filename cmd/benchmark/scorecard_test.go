@@ -23,7 +23,7 @@ func TestLineThatTurnsWrongIsRecordedOnlyWithTheFlag(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "scorecard.txt")
 	os.WriteFile(path, []byte("days 0 | right | failed=0 | passed | x\n"+other), 0o600)
 	for _, isAllowed := range []bool{false, true} {
-		err := recordSeeds(draw.Scorecard{File: path}, []draw.Scored{misjudged{draw.NewDays(0)}}, isAllowed, io.Discard)
+		err := recordSeeds(path, []draw.Scored{misjudged{draw.NewDays(0)}}, isAllowed, io.Discard)
 		text, _ := os.ReadFile(path)
 		if (err == nil) != isAllowed || strings.Contains(string(text), "WRONG") != isAllowed || !strings.HasSuffix(string(text), other) {
 			t.Errorf("allowed: %t, error: %v, file:\n%s", isAllowed, err, text)
@@ -37,7 +37,7 @@ func TestSeedsOfAnotherMillionArePrintedWithTheirTotals(t *testing.T) {
 		seeds = append(seeds, misjudged{seed})
 	}
 	var out strings.Builder
-	err := printSeeds(seeds, "", &out)
+	err := printSeeds(seeds, &out)
 	got := strings.Join(strings.Fields(out.String()), " ")
 	for _, want := range []string{" 2100000 |", "days 2000000 |", "bad passed 3"} {
 		if err != nil || !strings.Contains(got, want) {

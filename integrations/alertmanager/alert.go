@@ -114,10 +114,7 @@ var nameEndings = map[string]model.LabelValue{"warning": "Warning", "info": "Inf
 
 // buildLabels returns the labels that identify an alert. Without a watch, the topic is one of them.
 func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet {
-	labels := model.LabelSet{model.AlertNameLabel: "BakewatchRollback", "severity": model.LabelValue(severity)}
-	if c.namesBySeverity {
-		labels[model.AlertNameLabel] += nameEndings[severity]
-	}
+	labels := model.LabelSet{model.AlertNameLabel: "BakewatchRollback" + nameEndings[severity], "severity": model.LabelValue(severity)}
 	for name, value := range c.extraLabels {
 		if filled := fillPlaceholders(value, m); filled != "" {
 			labels[model.LabelName(name)] = model.LabelValue(filled)

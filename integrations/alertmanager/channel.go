@@ -14,12 +14,11 @@ import (
 
 // channel posts to one Alertmanager.
 type channel struct {
-	httpClient                           *outbound.Client
-	endpoint                             outbound.EndpointURL
-	authorizationHeader                  outbound.Secret // zero without credentials
-	extraLabels                          map[string]string
-	autoResolveAfter                     time.Duration
-	namesBySeverity, keepsOutageCritical bool
+	httpClient          *outbound.Client
+	endpoint            outbound.EndpointURL
+	authorizationHeader outbound.Secret // zero without credentials
+	extraLabels         map[string]string
+	autoResolveAfter    time.Duration
 }
 
 var _ actions.IncidentNotifier = (*channel)(nil)
@@ -38,7 +37,7 @@ func resolvesAll(m actions.Message) bool {
 
 // AlertPolicy asks for repeats, because Alertmanager forgets its alerts when it restarts.
 func (c *channel) AlertPolicy() paging.Policy {
-	return paging.Policy{AlertsOnRollback: true, KeepsOutageCritical: c.keepsOutageCritical, RepeatsFor: c.autoResolveAfter}
+	return paging.Policy{AlertsOnRollback: true, RepeatsFor: c.autoResolveAfter}
 }
 
 // AlertLabels returns those of the alert that the message opens.

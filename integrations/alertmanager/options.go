@@ -28,20 +28,18 @@ func NewChannelKind() rules.ComponentKind {
 type Options struct {
 	_ paging.PagerMark
 
-	URL                 string               `toml:"url" json:"url,omitempty" doc:"Address of Alertmanager, such as http://alertmanager:9093, with its path prefix but without /api."`
-	ExtraLabels         map[string]string    `toml:"labels" json:"labels,omitempty" doc:"Labels to add to every alert, for routing. A value can contain $owner, $service, $environment and $namespace. An alert that has no such value lacks the label."`
-	NamesBySeverity     bool                 `toml:"name_by_severity" json:"name_by_severity,omitempty" doc:"Call warnings BakewatchRollbackWarning, and infos BakewatchRollbackInfo, so that stock inhibit rules let no service's critical alert mute them. Default: true in edition 2027."`
-	KeepsOutageCritical bool                 `toml:"keep_outage_critical" json:"keep_outage_critical,omitempty" doc:"During the rollback of a major outage, fire a critical alert instead of a warning. Default: true in edition 2027."`
-	AutoResolveAfter    rules.Duration       `toml:"ends_after" json:"ends_after,omitempty" doc:"Time after an alert's last news at which it ends by itself."`
-	Username            string               `toml:"username" json:"username,omitempty" doc:"User name for basic auth."`
-	PasswordFile        string               `toml:"password_file" json:"password_file,omitempty" doc:"Password for basic auth."`
-	PasswordEnv         string               `toml:"password_env" json:"password_env,omitempty" doc:"Password for basic auth."`
-	TokenFile           string               `toml:"token_file" json:"token_file,omitempty" doc:"Bearer token."`
-	TokenEnv            string               `toml:"token_env" json:"token_env,omitempty" doc:"Bearer token."`
-	Timeout             rules.Duration       `toml:"timeout" json:"timeout,omitempty" doc:"How long each call may take."`
-	TLS                 *outbound.TLSOptions `toml:"tls" json:"tls,omitempty" doc:"Certificates."`
-	ProxyURL            string               `toml:"proxy_url" json:"proxy_url,omitempty" doc:"HTTP proxy."`
-	AllowLinkLocal      bool                 `toml:"allow_link_local" json:"allow_link_local,omitempty" doc:"Allow link-local and metadata addresses."`
+	URL              string               `toml:"url" json:"url,omitempty" doc:"Address of Alertmanager, such as http://alertmanager:9093, with its path prefix but without /api."`
+	ExtraLabels      map[string]string    `toml:"labels" json:"labels,omitempty" doc:"Labels to add to every alert, for routing. A value can contain $owner, $service, $environment and $namespace. An alert that has no such value lacks the label."`
+	AutoResolveAfter rules.Duration       `toml:"ends_after" json:"ends_after,omitempty" doc:"Time after an alert's last news at which it ends by itself."`
+	Username         string               `toml:"username" json:"username,omitempty" doc:"User name for basic auth."`
+	PasswordFile     string               `toml:"password_file" json:"password_file,omitempty" doc:"Password for basic auth."`
+	PasswordEnv      string               `toml:"password_env" json:"password_env,omitempty" doc:"Password for basic auth."`
+	TokenFile        string               `toml:"token_file" json:"token_file,omitempty" doc:"Bearer token."`
+	TokenEnv         string               `toml:"token_env" json:"token_env,omitempty" doc:"Bearer token."`
+	Timeout          rules.Duration       `toml:"timeout" json:"timeout,omitempty" doc:"How long each call may take."`
+	TLS              *outbound.TLSOptions `toml:"tls" json:"tls,omitempty" doc:"Certificates."`
+	ProxyURL         string               `toml:"proxy_url" json:"proxy_url,omitempty" doc:"HTTP proxy."`
+	AllowLinkLocal   bool                 `toml:"allow_link_local" json:"allow_link_local,omitempty" doc:"Allow link-local and metadata addresses."`
 }
 
 // Check returns all problems with the options.
@@ -111,7 +109,6 @@ func (o *Options) NewNotifier(name string, _ *slog.Logger) (actions.Notifier, er
 	}
 	return &channel{
 		httpClient: client, endpoint: to, authorizationHeader: login, extraLabels: o.ExtraLabels, autoResolveAfter: time.Duration(o.AutoResolveAfter),
-		namesBySeverity: o.NamesBySeverity, keepsOutageCritical: o.KeepsOutageCritical,
 	}, nil
 }
 

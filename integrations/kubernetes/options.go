@@ -60,7 +60,7 @@ type RollbackOptions struct {
 	Hold        string `toml:"hold" json:"hold,omitempty" doc:"\"argocd\" or \"flux\": pauses the tool that manages the workload, until Git names another version."`
 
 	Through           string `toml:"through" json:"through,omitempty" doc:"\"argocd\": rolls the whole sync back through Argo CD's history. Implies the hold. Without a person, it prunes nothing, and changes only workloads, CronJobs and ConfigMaps."`
-	RestoreConfigMaps bool   `toml:"restore_configmaps" json:"restore_configmaps,omitempty" doc:"Also undoes the release's edits of ConfigMaps. It leaves a ConfigMap alone if another workload uses it, or if it was edited again. Default: true in edition 2027."`
+	RestoreConfigMaps bool   `toml:"restore_configmaps" json:"restore_configmaps,omitempty" doc:"Also undoes the release's edits of ConfigMaps. It leaves a ConfigMap alone if another workload uses it, or if it was edited again. Default: true in a followed cluster."`
 
 	LeaveToHelm *rules.Duration `toml:"leave_to_helm" json:"leave_to_helm,omitempty" doc:"How long after a Helm upgrade a failing rollout is left to Helm, while the old pods serve everyone. Set it above Helm's --timeout, or to 0s if Helm never waits. Default: 6m. At most 30m."`
 }

@@ -35,7 +35,7 @@ func (c *channel) WantsMessageForOtherAudience(m actions.Message) bool {
 
 // AlertPolicy says how the channel shows a rollback.
 func (c *channel) AlertPolicy() paging.Policy {
-	return paging.Policy{AlertsOnRollback: c.alertsOnRollback, KeepsOutageCritical: c.alertsOnRollback}
+	return paging.Policy{AlertsOnRollback: c.alertsOnRollback}
 }
 
 // Notify sends the message as an event. The receipt is the event's action and the key of its incident, or "change event".

@@ -22,7 +22,7 @@ func NewChannelKind() rules.ComponentKind {
 	return rules.ComponentKind{
 		Name: "pagerduty",
 		NewDefaultOptions: func() rules.ComponentOptions {
-			return &Options{EventsURL: defaultEventsURL, Timeout: rules.Duration(10 * time.Second)}
+			return &Options{EventsURL: defaultEventsURL, AlertsOnRollback: true, Timeout: rules.Duration(10 * time.Second)}
 		},
 	}
 }
@@ -34,7 +34,7 @@ type Options struct {
 	RoutingKeyFile    string               `toml:"routing_key_file" json:"routing_key_file,omitempty" doc:"Integration key (Events API v2)."`
 	RoutingKeyEnv     string               `toml:"routing_key_env" json:"routing_key_env,omitempty" doc:"Integration key (Events API v2)."`
 	EventsURL         string               `toml:"url" json:"url,omitempty" doc:"Events API. In the EU: https://events.eu.pagerduty.com/v2/enqueue."`
-	AlertsOnRollback  bool                 `toml:"alert_on_rollback" json:"alert_on_rollback,omitempty" doc:"Open an alert for an automatic rollback, instead of a change event. It is a warning, or critical in a major outage, and resolves with the recovery. Default: true in edition 2027."`
+	AlertsOnRollback  bool                 `toml:"alert_on_rollback" json:"alert_on_rollback,omitempty" doc:"Open an alert for an automatic rollback, instead of a change event. It is a warning, or critical in a major outage, and resolves with the recovery."`
 	WebhookSecretFile string               `toml:"webhook_secret_file" json:"webhook_secret_file,omitempty" doc:"Secret of a v3 webhook subscription, which reports acknowledgements."`
 	WebhookSecretEnv  string               `toml:"webhook_secret_env" json:"webhook_secret_env,omitempty" doc:"Secret of a v3 webhook subscription, which reports acknowledgements."`
 	Timeout           rules.Duration       `toml:"timeout" json:"timeout,omitempty" doc:"How long each call may take."`

@@ -143,26 +143,26 @@ type testGroup int
 const (
 	ownTests testGroup = iota
 	shadowTests
-	addedTests
+	deniedTests
 )
 
 func (r *Rule) testGroup() testGroup {
 	switch {
-	case r.isAddedErrorRule():
-		return addedTests
+	case r.wasDeniedRollbacks:
+		return deniedTests
 	case r.IsShadow:
 		return shadowTests
 	}
 	return ownTests
 }
 
-// forEachGroup keeps shadow and added rules apart, so that they neither add evidence to the others nor use up their false alarms.
+// forEachGroup keeps shadow rules and those that were denied rollbacks apart, so that they neither add evidence to the others nor use up their false alarms.
 func (p *Plan) forEachGroup(evaluations []rules.Evaluation, change func(group []rules.Evaluation)) {
 	if !slices.ContainsFunc(p.Rules, func(r *Rule) bool { return r.testGroup() != ownTests }) {
 		change(evaluations)
 		return
 	}
-	for _, tests := range []testGroup{ownTests, shadowTests, addedTests} {
+	for _, tests := range []testGroup{ownTests, shadowTests, deniedTests} {
 		var group []rules.Evaluation
 		var indexes []int
 		for i, r := range p.Rules {

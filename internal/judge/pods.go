@@ -34,8 +34,8 @@ func (s signs) noteDoubtsOfPods(outside judged) {
 	_, readsScrapes := As[scrapeReader](outside.rule)
 	switch {
 	case !isFound:
-	case pods.Verdict == rules.VerdictBreached && pods.rule.origin == rules.OriginAdded:
-		unlistedRule.Limit(outside.Evaluation)
+	case pods.Verdict == rules.VerdictBreached && pods.rule.wasDeniedRollbacks:
+		formerLimit.Limit(outside.Evaluation)
 	case pods.Sign == rules.SignDoubt:
 		outside.rule.Case.Start.ArePodsUndecided = readsScrapes || outside.Sign == rules.SignWorkStopped || *pods.MeasuredValue == 0
 	}

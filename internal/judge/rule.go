@@ -65,6 +65,7 @@ type Rule struct {
 	lastEValue       float64 // at the last verdict
 
 	doRefusalsRollBack bool
+	wasDeniedRollbacks bool
 	hasUnsoundCounts   bool // at the last verdict, counters had fallen without a known restart
 }
 
@@ -139,11 +140,12 @@ func newRule(spec rules.RuleSpec) *Rule {
 		wantsImprovement: !spec.RequiredImprovement.IsZero(),
 		isRaised:         spec.IsRaised || !spec.RequiredImprovement.IsZero(),
 		margin:           spec.RegressionMargin,
-		mayRollBack:      min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded,
+		mayRollBack:      min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && !spec.WasDeniedRollbacks(),
 		mayPage:          spec.EnforcementMode != rules.ModeShadow && spec.Severity != rules.SeverityInfo,
 		warmUp:           time.Duration(spec.WarmUpDuration),
 
 		doRefusalsRollBack: spec.RefusalsRollBack,
+		wasDeniedRollbacks: spec.WasDeniedRollbacks(),
 	}
 }
 

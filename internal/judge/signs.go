@@ -20,27 +20,23 @@ type signs []judged
 func (s signs) share() {
 	s.doubtFallenCounters()
 	s.keepVerdictsWhileIdle()
-	own := s.withoutAddedErrorRule()
-	own.excuseRulesWithoutData()
-	own.excuseUnknownPods()
-	own.denyPassBySideRules()
+	s.excuseRulesWithoutData()
+	s.excuseUnknownPods()
+	s.denyPassBySideRules()
 	for _, j := range s {
-		if j.rule.isAddedErrorRule() {
-			standAsideUnlessInDoubt(j.Evaluation)
-		}
 		s.limitByPlanAndData(j)
 	}
 }
 
-var unlistedRule = guard.Doubt{Name: guard.UnlistedRule, Reason: "The plan doesn't list this rule."}
+var formerLimit = guard.Doubt{Name: guard.FormerLimit, Reason: "This rule couldn't roll back by itself in the plan from before Bakewatch's upgrade."}
 
 // limitByPlanAndData holds for every claim of a rule.
 func (s signs) limitByPlanAndData(j judged) {
 	if j.Verdict == rules.VerdictBreached && j.rule.JudgesRequests() && s.has(rules.SignCountersFell) {
 		guard.Doubt{Name: guard.UnsoundData, Reason: "A counter fell without a known restart, so the counts may be wrong."}.Limit(j.Evaluation)
 	}
-	if j.Verdict == rules.VerdictBreached && j.rule.origin == rules.OriginAdded {
-		unlistedRule.Limit(j.Evaluation)
+	if j.Verdict == rules.VerdictBreached && j.rule.wasDeniedRollbacks {
+		formerLimit.Limit(j.Evaluation)
 	}
 	j.rule.hasUnsoundCounts = s.has(rules.SignCountersFell) || s.has(rules.SignSeveralProcesses)
 	j.rule.allowForPastGap(j.Evaluation)

@@ -40,10 +40,8 @@ type Alert struct {
 
 // Policy is how a pager wants to hear of rollbacks and of alerts that last.
 type Policy struct {
-	// AlertsOnRollback opens a warning for an automatic one.
+	// AlertsOnRollback opens a warning for an automatic one. In a major outage, a critical alert stays open instead.
 	AlertsOnRollback bool
-	// KeepsOutageCritical has a critical alert open until a major outage is over, also during its rollback.
-	KeepsOutageCritical bool
 	// RepeatsFor is how long an open alert is sent again after its last news; zero: once is enough.
 	RepeatsFor time.Duration
 }

@@ -17,15 +17,6 @@ const (
 	ChangeLabel = "plan_changed"
 )
 
-// LatestEdition is what new files get.
-const LatestEdition = "2027"
-
-// What check and the daemon's start say about files that name no edition.
-const (
-	NoEdition     = "there is no edition, so the defaults are those of 2026"
-	NoEditionHint = "see what changes with bakewatch check --edition " + LatestEdition + `, and write edition = "` + LatestEdition + `" at the top. edition = "2026" keeps these defaults`
-)
-
 // Origin is part of a plan.
 type Origin struct {
 	// Changes has the keys that the Annotation sets, as TOML on one line.
@@ -36,7 +27,7 @@ type Origin struct {
 	Text string `json:"text,omitempty"`
 	// Sources are in the order in which they win. They are only set on request.
 	Sources []Source `json:"-"`
-	// These come with them. Functions give them out, so that they are no part of a plan's API.
+	// These come with them.
 	notes    []Note
 	outcomes []Outcome
 }

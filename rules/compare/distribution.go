@@ -55,7 +55,7 @@ func (e *judge) learnDistribution(past *picture.Past) {
 		t.control = e.controls[i].kind
 	}
 	t.NeedsControl = !e.comparesWithPast()
-	isForTailOnly := t.NeedsControl && t.control == "" || e.requiresImprovement() || e.Settings.DistributionMode == rules.ModeShadow
+	isForTailOnly := t.NeedsControl && t.control == "" || e.requiresImprovement()
 	t.Survey = shift.SurveyOf(&e.Distribution.Source, past)
 	if !isForTailOnly {
 		t.LearnPast(past, e.deployedAt(), time.Duration(e.Settings.BakeDuration))
@@ -123,7 +123,7 @@ func (e *judge) allowForUntimedRoutes(result *guard.Finding) {
 }
 
 func (e *judge) addToLayouts(now *picture.Step) {
-	if t := e.shift; t != nil && e.lastStatus.IsCounted && e.Settings.DistributionMode != rules.ModeShadow {
+	if t := e.shift; t != nil && e.lastStatus.IsCounted {
 		t.layouts.Add(&now.Version, now.Control(t.control), e.warmUpAge() > time.Duration(e.Settings.WarmUpDuration))
 	}
 }
@@ -144,9 +144,6 @@ func (e *judge) allowForLayouts(result *guard.Finding) {
 	if !guard.IsOnHold(guard.Symptom{Age: e.warmUpAge(), TimeToStart: timeToStart}) {
 		result.Verdict = rules.VerdictBreached
 		result.Note(guard.NoPast, "It is unknown how much the mean usually varies.")
-		if mode := e.Settings.DistributionMode; mode < rules.ModeEnforce {
-			result.NoteHeldBack(mode, "the mean of durations")
-		}
 	}
 }
 

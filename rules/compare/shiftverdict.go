@@ -43,7 +43,7 @@ func (e *judge) combine(tail guard.Finding) guard.Finding {
 func (e *judge) isTailWitness(tail guard.Finding) bool {
 	// A slower host doubles a tail, and a few requests in a hundred are slow in any quiet minute.
 	const factor, leastRise, leastRequests = 3, 0.02, 15
-	if e.yardstick == nil || tail.BadEvents < leastRequests || e.Settings.DistributionMode < rules.ModeEnforce {
+	if e.yardstick == nil || tail.BadEvents < leastRequests {
 		return false
 	}
 	usual := max(e.yardstick.Usual, e.judge.Config().History.UsualShare)
@@ -107,8 +107,6 @@ func (e *judge) noteDoubtsOfShift(result *guard.Finding) {
 		result.WaitEndsAt = e.shift.ForecastBlocks(result.Wait.Steps).Truncate(time.Second)
 	}
 	switch {
-	case e.Settings.DistributionMode < rules.ModeEnforce:
-		result.NoteHeldBack(e.Settings.DistributionMode, "the middle and the mean of durations")
 	case e.shift.IsMixUnknown():
 		result.Note(guard.UnknownMix, "The routes are new or too many to tell apart, so slow ones may only be called more.")
 	case !gauge.HasControl && !e.Settings.IsRaised && e.shift.ClearBlocks == 0:

@@ -21,8 +21,6 @@ type Source struct {
 	Services     []string `toml:"services" doc:"Services it may announce. * at the end matches any rest. Default: all."`
 	Environments []string `toml:"environments" doc:"Environments it may announce. Default: all."`
 
-	WatchesFromStart bool `toml:"watch_from_start" doc:"Open the watch when a deployment job begins, as with GitLab's running and GitHub's in_progress. Then a job that fails halfway is watched. Default: true in edition 2027."`
-
 	Kubeconfig string   `toml:"kubeconfig" doc:"For kubernetes: path of a kubeconfig. Default: $KUBECONFIG, ~/.kube/config, or the pod's service account."`
 	Context    string   `toml:"context" doc:"For kubernetes: context in the kubeconfig. Default: its current one."`
 	Namespaces []string `toml:"namespaces" doc:"For kubernetes: namespaces to follow. Default: all."`
@@ -65,8 +63,6 @@ type Catalog struct {
 	Statuses StatusWords
 	// ClusterSources aren't among the Sources, so that no message can speak for them.
 	ClusterSources []*Source
-	// WatchesFromStart is the setting for events that come through none of the Sources.
-	WatchesFromStart bool
 }
 
 // SourceByName returns the source, or nil.

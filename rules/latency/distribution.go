@@ -14,10 +14,10 @@ import (
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
-// newDistribution returns nil for a plan that was stored without it, and for one that compares with nothing.
+// newDistribution returns nil for a threshold, and for a rule that compares with nothing.
 func (o *Options) newDistribution(c compare.Config, limit float64) *compare.Distribution {
 	s, perSecond := c.Settings, o.HistogramUnitsPerSecond()
-	if s.DistributionMode == rules.ModeUnset || s.ControlGroups != nil && len(s.ControlGroups) == 0 {
+	if s.EvaluationMethod != "" || s.ControlGroups != nil && len(s.ControlGroups) == 0 {
 		return nil
 	}
 	source := shift.Source{

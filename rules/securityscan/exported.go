@@ -22,8 +22,6 @@ type exportedRule struct {
 	scanned  *promql.Selector // nil: a scan may have any age
 	name     string
 	source   string
-
-	asksWithoutOldScan bool
 }
 
 // NewEvidence implements rules.Rule.
@@ -53,7 +51,7 @@ type answers map[subject]rules.QueryResult
 type scans struct {
 	image       image
 	now, before scan
-	// countsNew is new_only, unless the plan has all findings count for want of the previous scan.
+	// countsNew is new_only, unless all findings count for want of the previous scan.
 	countsNew bool
 }
 
@@ -105,8 +103,7 @@ func (x exportedEvidence) read(got []rules.QueryResult) (s scans, err error) {
 	s.now.unscanned = s.now.counts.listUnscanned(s.before.counts, listed)
 	s.before.unscanned = s.before.counts.listUnscanned(s.now.counts, listed)
 	lacksOldScan := s.before.err != nil && rules.VerdictForError(s.before.err) == rules.VerdictNoData
-	countsAll := x.rule.asksWithoutOldScan && lacksOldScan
-	s.countsNew = o.CountNewFindingsOnly && !countsAll
+	s.countsNew = o.CountNewFindingsOnly && !lacksOldScan
 	if s.countsNew {
 		return s, cmp.Or(s.now.err, s.before.err)
 	}

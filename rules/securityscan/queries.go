@@ -80,7 +80,7 @@ func (r exportedRule) needs(q question) bool {
 
 // canDoWithout is also true for the scan of a previous version that may not exist.
 func (r exportedRule) canDoWithout(q question) bool {
-	return !r.needs(q) || q.isOfPrevious && r.asksWithoutOldScan
+	return !r.needs(q) || q.isOfPrevious && r.options.CountNewFindingsOnly
 }
 
 // Queries implements rules.Rule.

@@ -31,7 +31,7 @@ func (o *Options) checkReportedOptions() error {
 // newReportedRule also reads scans from before the deployment, because they are about the same image.
 func (o *Options) newReportedRule(settings rules.RuleSettings) rules.Rule {
 	judge := o.judgeReport
-	if settings.AsksWithoutOldScan {
+	if o.CountNewFindingsOnly {
 		judge = o.judgeReportOrAllFindings
 	}
 	return check.Rule{

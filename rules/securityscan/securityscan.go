@@ -22,7 +22,7 @@ type Options struct {
 	FindingsSelector     string            `json:"findings" toml:"findings" doc:"Number of findings, with $version: trivy_image_vulnerabilities{image_repository=\"acme/shop\", image_tag=\"$version\"}. A version without findings needs a series with the value 0, or it looks unscanned. If you reuse tags, select by digest. Default: the scans that bakewatch evidence reports."`
 	CountedSeverities    []string          `json:"severities" toml:"severities" doc:"Values of the label severity that count, in any case."`
 	MaxFindings          quantity.Quantity `json:"max" toml:"max" doc:"Allowed number of findings."`
-	CountNewFindingsOnly bool              `json:"new_only,omitempty" toml:"new_only" doc:"Count only findings that the previous version didn't have. Default: true in edition 2027."`
+	CountNewFindingsOnly bool              `json:"new_only,omitempty" toml:"new_only" doc:"Count only findings that the previous version didn't have. Default: true."`
 	FindingIDLabel       string            `json:"id,omitempty" toml:"id" doc:"For new_only: label that identifies findings, such as vulnerability_id. Default: compare numbers per severity."`
 	MaxScanAge           rules.Duration    `json:"scanned_within,omitzero" toml:"scanned_within" doc:"Older scans count as no data. With findings, it needs scanned. Default: any age."`
 	ScanTimeSelector     string            `json:"scanned,omitempty" toml:"scanned" doc:"Unix time of the scan."`
@@ -123,7 +123,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if findings.HasMatcherFor("severity") { // that replaces severities
 		counted.CountedSeverities = nil
 	}
-	rule := exportedRule{options: &counted, findings: findings, scanned: scanned, name: setting.Name, source: setting.PrometheusName, asksWithoutOldScan: setting.AsksWithoutOldScan}
+	rule := exportedRule{options: &counted, findings: findings, scanned: scanned, name: setting.Name, source: setting.PrometheusName}
 	limit, err := threshold.NewRule(threshold.Config{
 		RuleSettings:    setting,
 		MeasureKind:     threshold.MeasureCurrentValue,

@@ -23,7 +23,7 @@ func FirstTrafficCheckDelay(plan rules.Plan) time.Duration {
 // else nil. It skips rules in shadow mode and rules on metrics of other exporters.
 func findRequestsSelector(plan rules.Plan) (selector *promql.Selector, isHistogram bool) {
 	for _, spec := range plan.Rules {
-		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection || spec.IsSideRule() || spec.IsAddedErrorRule() {
+		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection || spec.IsSideRule() {
 			continue
 		}
 		found := parseRequestSelectors(spec.Options)

@@ -14,7 +14,7 @@ import (
 func renderOwnSigns(m *actions.Message, e messageContext) []actions.Audience {
 	first := e.OwnSigns[0]
 	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": %s", strings.TrimSuffix(first.Text, "."))
-	m.Lines = slices.Concat([]string{first.Ordinary, "Bakewatch doesn't act on this counter. " + ownsigns.ExplainRule(e.watchAfter.Plan)}, first.Rule)
+	m.Lines = slices.Concat([]string{first.Ordinary, "Bakewatch doesn't act on this counter. To make it a rule, add to the plan:"}, first.Rule)
 	if others := e.OwnSigns[1:]; len(others) > 0 {
 		m.Lines = append(m.Lines, ownsigns.Summarize(others))
 	}

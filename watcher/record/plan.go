@@ -58,12 +58,11 @@ func (p *watchedPlan) isNewerThan(other *watchedPlan) bool {
 // newRuleDefinition leaves out the rule's mode and severity, so that it keeps its record when they change.
 func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
 	spec.EnforcementMode, spec.Severity, spec.OnNoData, spec.ReferenceServices, spec.LoadTestSummary = 0, 0, 0, nil, nil
-	spec.Origin, spec.IsRaised, spec.DistributionMode = "", false, 0
+	spec.Origin, spec.IsRaised = "", false
 	spec.IsLimitOverWindow = false
-	spec.IsHeldBack = false
 	spec.TaskLabel, spec.ForeignPlaceholder = "", ""
 	spec.JudgesRoutes, spec.WarmUpSource = false, ""
-	text, err := json.Marshal(spec)
+	text, err := json.Marshal(spec.WithoutFormerFields())
 	if err != nil {
 		text = []byte(spec.Name + ": " + err.Error())
 	}

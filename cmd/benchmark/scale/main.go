@@ -35,7 +35,7 @@ import (
 
 type options struct {
 	bakewatchPath, besidePath, judge      string
-	profilingAddress, edition             string
+	profilingAddress                      string
 	watchCount, comparedCount, breakCount int
 	duration, history, outage, bake       time.Duration
 	sharedFailure                         time.Duration
@@ -55,7 +55,6 @@ func main() {
 	var o options
 	flag.StringVar(&o.bakewatchPath, "bakewatch", "bin/bakewatch", "the binary to measure")
 	flag.StringVar(&o.judge, "judge", "", `"threshold" gives errors and latency plain limits, which read no history (default: statistical tests)`)
-	flag.StringVar(&o.edition, "edition", "", "the daemon's edition, such as 2027 (default: none)")
 	flag.StringVar(&o.profilingAddress, "pprof", "", "where the daemon serves profiles, such as 127.0.0.1:6060")
 	flag.IntVar(&o.watchCount, "watches", 1000, "services, each with a plan and a deployment")
 	flag.IntVar(&o.comparedCount, "compare", 1000, "watches whose queries are also sent one by one; 0: none")

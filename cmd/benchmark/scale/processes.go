@@ -129,9 +129,6 @@ func (r *run) startDaemon(ctx context.Context, folder, plan string, planCount in
 		"bakewatch.toml": strings.NewReplacer("<pprof>", profiling, "<prometheus>", r.queryURL, "<listen>", address.String(), "<services>", r.services.server.URL).Replace(daemonFile),
 		"secret":         "whsec_" + strings.Repeat("c2NhbGUh", 6),
 	}
-	if r.edition != "" {
-		files["bakewatch.toml"] = fmt.Sprintf("edition = %q\n", r.edition) + files["bakewatch.toml"]
-	}
 	judge := ""
 	if r.judge != "" {
 		judge = fmt.Sprintf("judge = %q", r.judge)

@@ -23,7 +23,7 @@ func TestAlertsOutlastARestartOfEitherSide(t *testing.T) {
 	}
 	t.Cleanup(server.Stop)
 	o := alertmanager.NewChannelKind().NewDefaultOptions().(*alertmanager.Options)
-	o.URL, o.NamesBySeverity, o.KeepsOutageCritical, o.ExtraLabels = server.URL, true, true, map[string]string{"namespace": "$namespace"}
+	o.URL, o.ExtraLabels = server.URL, map[string]string{"namespace": "$namespace"}
 	s := newSender(t, o)
 	expectFiring := func(want string) {
 		t.Helper()
@@ -42,7 +42,7 @@ func TestAlertsOutlastARestartOfEitherSide(t *testing.T) {
 	expectFiring(all)
 
 	server.Stop()
-	o.NamesBySeverity = false // an alert keeps its labels
+	o.ExtraLabels = nil // an alert keeps its labels
 	s.pager = newSender(t, o).pager
 	s.restart()
 	if err := errors.Join(server.Start(t.Context()), s.repeat()); err != nil {

@@ -114,7 +114,7 @@ func (in *incident) open(n News, to Pager, key string, severity paging.Severity)
 // beginRollback ends the alerts that need a person, and leaves at most one that waits for the recovery.
 func (in *incident) beginRollback(n News, to Pager) bool {
 	open := in.listOpen(n.Message.Watch)
-	isCritical := n.isOutage && to.KeepsOutageCritical
+	isCritical := n.isOutage && to.AlertsOnRollback
 	if !isCritical {
 		in.resolve(n, func(a *alert) bool { return a.Message.Watch == n.Message.Watch })
 	}

@@ -35,7 +35,6 @@ func listStructFields(v reflect.Value) []structField {
 			field := structField{tomlKey: key, description: f.Tag.Get("doc"), value: v.Field(i)}
 			if current := f.Tag.Get("renamed"); current != "" {
 				field.tomlKey, field.formerKey = current, key
-				field.description += " Its former name `" + key + "` still works."
 			}
 			fields = append(fields, field)
 		}

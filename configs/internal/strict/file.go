@@ -22,6 +22,7 @@ const MaxTOMLFileBytes = 1 << 20
 type TOMLFile struct {
 	FilePath          string
 	Problems          Problems
+	Notes             Problems // lines that work, but are outdated
 	LocalRequirements []HostRequirement
 
 	content      []byte

@@ -46,6 +46,7 @@ func (t Table) RenameKey(former, current string) {
 		delete(t.valuesByKey, former)
 		return
 	}
+	t.AddNote(former, former+" is now called "+current, "write that name")
 	delete(t.valuesByKey, former)
 	t.valuesByKey[current] = value
 	if place := t.positionTree.childPosition(former); place != nil {

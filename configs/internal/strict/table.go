@@ -163,6 +163,15 @@ func (t Table) AddWarning(key, message, hint string) {
 	t.addProblem(key, Problem{Message: message, Hint: hint, IsWarning: true})
 }
 
+// AddNote says that a key is outdated.
+func (t Table) AddNote(key, message, hint string) {
+	if len(t.file.Notes) < maxProblemsPerFile {
+		note := t.NewProblemAtKey(key)
+		note.Message, note.Hint = message, hint
+		t.file.Notes = append(t.file.Notes, note)
+	}
+}
+
 // FileErrorCount counts the errors of the whole file, without warnings.
 func (t Table) FileErrorCount() int {
 	n := 0

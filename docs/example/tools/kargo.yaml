@@ -1,4 +1,4 @@
-# For [events.kargo] with use = "kargo" and token_file. Add this step after the one that deploys: with the edition, the bake
+# For [events.kargo] with use = "kargo" and token_file. Add this step after the one that deploys: the bake
 # waits for the new pods. The Stage is the environment. The body can also set service, environment and version.
 # The chart sees rollouts without this step, and has gates in docs/ci/kargo.yaml. To announce to it all the same, send its
 # pipeline-token to /events/pipeline-token, set service, and add Kargo's namespace to its value networkPolicy.namespaces.

@@ -51,9 +51,9 @@ func (t *translation) decideStep() (failure string, err error) {
 	return "", nil
 }
 
-// isStart reports whether the tool has begun to deploy, and the source wants to know. A source's own status decides alone.
+// isStart reports whether the tool has begun to deploy. A source's own status decides alone.
 func (t *translation) isStart() bool {
-	if !t.watchesFromStart || t.reading.Started == "" || t.source.Status != "" {
+	if t.reading.Started == "" || t.source.Status != "" {
 		return false
 	}
 	isStart, err := eventsource.Expression{Key: "when", Text: t.reading.Started}.Evaluate(t.input())

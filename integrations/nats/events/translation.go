@@ -27,8 +27,6 @@ type translation struct {
 	fields   map[string]json.RawMessage
 	origins  map[string]string
 
-	watchesFromStart bool
-
 	isStrict   bool
 	repairs    rules.Repairs
 	droppedDay time.Time
@@ -40,10 +38,6 @@ func newTranslation(c eventsource.Catalog, source *eventsource.Source, in Messag
 		return nil, err
 	}
 	t := &translation{payload: p, source: source, reading: chooseReading(c, source, p), statuses: c.Statuses, fields: map[string]json.RawMessage{}, origins: origins}
-	t.watchesFromStart = source.WatchesFromStart
-	if source == noSource {
-		t.watchesFromStart = c.WatchesFromStart
-	}
 	if t.reading == nativeReading {
 		t.fields = maps.Clone(p.body)
 	}

@@ -18,7 +18,6 @@ func (*doubter) Focus() picture.Focus  { return picture.Focus{} }
 
 func (*doubter) Judge(*picture.Step) guard.Finding {
 	f := guard.Found(rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto})
-	f.NoteHeldBack(rules.ModeNotify, "this")
 	f.Note(guard.WeakSign, "Single restarts don't prove a crash.")
 	return f
 }
@@ -30,7 +29,7 @@ func TestRuleThatIsUsedAloneHasOnlyThePowerThatItsDoubtsLeave(t *testing.T) {
 	e := NewEvidence(source, d, rule)
 	for _, age := range []time.Duration{time.Minute, 2 * time.Minute} {
 		got := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(age), make([]rules.QueryResult, len(source.Queries(d))))
-		if got.MaxPower != rules.PowerNotify || !got.IsHeldBack || rule.lessons != 1 {
+		if got.MaxPower != rules.PowerAsk || rule.lessons != 1 {
 			t.Errorf("%+v, after %d lessons", got, rule.lessons)
 		}
 	}

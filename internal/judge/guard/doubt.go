@@ -8,19 +8,11 @@ type Doubt struct {
 	Name Name
 	// Reason is a sentence; empty: the finding's own say why, and more evidence may end the doubt.
 	Reason string
-	mode   rules.EnforcementMode // for HeldBack
 }
 
-func onlyAsk(Doubt) rules.Power { return rules.PowerAsk }
-
-func keepToMode(d Doubt) rules.Power { return d.mode.MaxPower() }
-
-// Limit lowers the power to what the doubt's guard allows. Of two like limits, the later gives the reason.
+// Limit lets the claim ask at most. Of two doubts, the later gives the reason.
 func (d Doubt) Limit(e *rules.Evaluation) {
-	for _, g := range guards {
-		if g.Name.Applies(g.Name == d.Name) {
-			e.LimitPower(g.doubt(d), d.Reason)
-			e.IsHeldBack = e.IsHeldBack || d.Name == HeldBack
-		}
+	if d.Name.Applies(d.Name != "") {
+		e.LimitPower(rules.PowerAsk, d.Reason)
 	}
 }

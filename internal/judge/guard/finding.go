@@ -26,11 +26,6 @@ func (f *Finding) Note(doubt Name, reason string) {
 	f.Doubts = append(slices.Clip(f.Doubts), Doubt{Name: doubt, Reason: reason})
 }
 
-// NoteHeldBack is for a sign to which the daemon's new_rules gives a lesser mode.
-func (f *Finding) NoteHeldBack(mode rules.EnforcementMode, sign string) {
-	f.Doubts = append(slices.Clip(f.Doubts), Doubt{HeldBack, "The daemon's new_rules holds back " + sign + ".", mode})
-}
-
 // BeganBeforeReason is the sentence for Finding.BeganBefore.
 const BeganBeforeReason = "It began before the deployment."
 

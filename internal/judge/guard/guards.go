@@ -51,16 +51,15 @@ var guards = []Guard{
 	{Name: "like yesterday", wait: likeYesterday, Proof: "proofs/errors: yesterday's job runs again"},
 
 	// Doubts: is the evidence sound? See doubt.go.
-	{Name: NoPast, doubt: onlyAsk, Proof: "release 100599"},
-	{Name: NoControl, doubt: onlyAsk, Proof: "life/gauges: it asks once the old version is gone"},
-	{Name: UnsoundData, doubt: onlyAsk, Proof: "proofs/errors: a counter falls without a restart"},
-	{Name: UnknownVersion, doubt: onlyAsk, Proof: "life/proxy: two unhealthy backends are asked about"},
-	{Name: UnknownMix, doubt: onlyAsk, Proof: "proofs/durations: a slow route is called more, and the histogram has no routes"},
-	{Name: NoProof, doubt: onlyAsk, Proof: "proofs/only-limit: a quiet service stays above it"},
-	{Name: WeakSign, doubt: onlyAsk, Proof: "life/alerts: a new alert asks, and silence keeps"},
-	{Name: UnlistedRule, doubt: onlyAsk, Proof: "life/own-rules: rules that it doesn't list ask, and silence keeps the version"},
-	{Name: AfterBake, doubt: onlyAsk, Proof: "aftermath 10"},
-	{Name: HeldBack, doubt: keepToMode, Proof: "held-back/mean: the mean triples"},
+	{Name: NoPast, Proof: "release 100599"},
+	{Name: NoControl, Proof: "life/gauges: it asks once the old version is gone"},
+	{Name: UnsoundData, Proof: "proofs/errors: a counter falls without a restart"},
+	{Name: UnknownVersion, Proof: "life/proxy: two unhealthy backends are asked about"},
+	{Name: UnknownMix, Proof: "proofs/durations: a slow route is called more, and the histogram has no routes"},
+	{Name: NoProof, Proof: "proofs/only-limit: a quiet service stays above it"},
+	{Name: WeakSign, Proof: "life/alerts: a new alert asks, and silence keeps"},
+	{Name: FormerLimit, Proof: "a released store"},
+	{Name: AfterBake, Proof: "aftermath 10"},
 
 	// Limits: do users suffer?
 	{Name: "unfelt", limit: unfelt, topic: aboutUnfelt, Proof: "release 100315"},
@@ -125,7 +124,6 @@ type Guard struct {
 
 	hold  func(Symptom) bool
 	wait  func(Run) Wait
-	doubt func(Doubt) rules.Power
 	limit func(*Case) *Limit // returns nil if it has nothing to say
 	topic topic              // of its limit
 }

@@ -35,9 +35,8 @@ const (
 	UnknownMix     Name = "unknown mix"     // slow routes may only be called more
 	NoProof        Name = "no proof"        // the value has stayed above a written limit, which chance could do too
 	WeakSign       Name = "weak sign"       // it has harmless causes too
-	UnlistedRule   Name = "unlisted rule"   // Bakewatch has added it to the plan's own
+	FormerLimit    Name = "former limit"    // the rule couldn't roll back when an earlier release stored its plan
 	AfterBake      Name = "after the bake"  // a watch that ran in time would have been over
-	HeldBack       Name = "held back"       // by the daemon's new_rules
 )
 
 var interceptor atomic.Pointer[func(Name) bool]

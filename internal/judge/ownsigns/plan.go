@@ -37,8 +37,8 @@ func (t *Tracker) writeRule(r rise) []string {
 	lines := []string{"[[rule]]", "name = " + strconv.Quote(nameRule(t.Plan, r.metric))}
 	failures := r.within(t.service).String()
 	isShare := r.label != "" && !slices.Contains(levelLabels, r.label) && t.before.rates[counter{metric: r.metric}] >= busyRate
-	// Without merge_rules, an error-rate would stand for the default one. With select = "none", it couldn't find pods.
-	if isShare && t.Plan.SeriesSelection.PodLabel == "" && (t.Plan.MergesRules || !listsRules(t.Plan)) {
+	// With select = "none", an error-rate couldn't find pods.
+	if isShare && t.Plan.SeriesSelection.PodLabel == "" {
 		all := t.service.WithMetricName(r.metric).String()
 		return append(lines, `kind = "error-rate"`, `select = "none"`, "errors = "+QuoteTOML(failures), "requests = "+QuoteTOML(all))
 	}
@@ -46,18 +46,6 @@ func (t *Tracker) writeRule(r rise) []string {
 	halfway := (r.now + r.usual) / 2 * window.Minutes()
 	expr := fmt.Sprintf("sum(increase(%s[%s])) or vector(0)", failures, rules.Duration(window))
 	return append(lines, `kind = "query"`, "expr = "+QuoteTOML(expr), fmt.Sprintf("max = %.0f", math.Ceil(halfway)), `severity = "warning"`)
-}
-
-// ExplainRule returns the sentence that leads to a Sign's Rule.
-func ExplainRule(plan *rules.Plan) string {
-	if plan.MergesRules || listsRules(plan) {
-		return "To make it a rule, add to the plan:"
-	}
-	return "To make it a rule, set merge_rules = true at the top of the plan, and add at its end:"
-}
-
-func listsRules(plan *rules.Plan) bool {
-	return slices.ContainsFunc(plan.Rules, func(s rules.RuleSpec) bool { return s.Origin == "" && s.Kind != rules.KindAlerts })
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)

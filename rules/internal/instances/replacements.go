@@ -34,7 +34,7 @@ type replacements struct {
 
 // findReplacements returns nil unless the version is in such a loop.
 func (e *targetEvidence) findReplacements() *replacements {
-	if !slices.ContainsFunc(e.runs, func(r *run) bool { return r.hasVersion() && e.hasEnded(r) }) || e.settings.DistributionMode == rules.ModeShadow {
+	if !slices.ContainsFunc(e.runs, func(r *run) bool { return r.hasVersion() && e.hasEnded(r) }) {
 		return nil
 	}
 	r := &replacements{replicas: e.findReplicas((*run).hasVersion), arePrompt: true}
@@ -114,10 +114,7 @@ func (e *targetEvidence) claimReplacements(result *guard.Finding, r *replacement
 	result.Reason = fmt.Sprintf("Instances keep dying and come back under new addresses: %d in %s, after about %s each.%s",
 		len(r.dead), phrase.Seconds(e.at.Sub(r.dead[0].from)), phrase.Seconds(r.Uptime), group{r.dead[len(r.dead)-1].instance}.nameFirst())
 	result.AddSubject(rules.Figure{Title: "Instances that died", Value: float64(len(r.dead))})
-	switch {
-	case e.settings.DistributionMode == rules.ModeNotify:
-		result.NoteHeldBack(rules.ModeNotify, "this finding")
-	case !r.areSurelyCrashes() || levelOf(r.replicas, (*replica).keepsDying).Mean() < 1-luckyShare:
+	if !r.areSurelyCrashes() || levelOf(r.replicas, (*replica).keepsDying).Mean() < 1-luckyShare {
 		result.Note(guard.WeakSign, "They may have been told to end.")
 	}
 }

@@ -30,7 +30,7 @@ func Settings() rules.RuleSettings {
 	s := rules.RuleSettings{EvaluationInterval: rules.Duration(Interval), BakeDuration: rules.Duration(bake)}
 	s.SeriesSelection = rules.SeriesSelection{VersionLabel: "version", RouteLabels: []string{"path"}}
 	s.Window, s.WarmUpDuration, s.WarmUpSource = rules.Duration(5*time.Minute), rules.Duration(5*time.Minute), rules.WarmUpFromStarts
-	s.JudgesRoutes, s.DistributionMode = true, rules.ModeEnforce
+	s.JudgesRoutes = true
 	return s
 }
 

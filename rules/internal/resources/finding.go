@@ -15,8 +15,6 @@ type finding struct {
 	grade grade
 	share float64 // of what is allowed
 	text  string
-	// isNewSign says that new_rules limits it, also in a rule that the plan lists.
-	isNewSign bool
 	// since is when it began, if that was before it could be seen.
 	since time.Time
 

@@ -56,7 +56,7 @@ func (g growth) judge(i *instance) finding {
 	}
 	return finding{
 		gauge: g.gauge, grade: harmful, share: (t.to + gain) / (t.to + room), text: g.describe(i, t, timeLeft, usual),
-		since: i.SeenAt.Add(t.fromAge - g.ageOf(i)), isNewSign: g.gauge == handles || !isDearerMemory(i.now[memory], usual),
+		since: i.SeenAt.Add(t.fromAge - g.ageOf(i)),
 	}
 }
 

@@ -51,7 +51,7 @@ func (e *evidence) judgeHeldMemory(own []*instance, control usage) finding {
 			return finding{grade: ordinary}
 		}
 		text := fmt.Sprintf("Instance %q holds %s of memory. Usual: %s.", i.Name, memory.format(i.now[memory]), memory.format(usual))
-		return finding{gauge: memory, grade: harmful, share: held / allowed, text: text, isNewSign: true}
+		return finding{gauge: memory, grade: harmful, share: held / allowed, text: text}
 	})
 }
 
@@ -93,7 +93,7 @@ func (e *evidence) judgeHandles(own, control []*instance) finding {
 			return finding{gauge: handles, grade: ordinary, share: min(1, now/allowed), text: fmt.Sprintf("File handles: %s of %s.", handles.format(now), handles.format(i.maxHandles))}
 		}
 		text := fmt.Sprintf("File handles run out: %s of %s are open. %s: up to %s.", handles.format(now), handles.format(i.maxHandles), usual.whose, handles.format(usual.peak))
-		return finding{gauge: handles, grade: harmful, share: now / allowed, text: text, isNewSign: true}
+		return finding{gauge: handles, grade: harmful, share: now / allowed, text: text}
 	})
 }
 

@@ -67,9 +67,6 @@ func (e *evidence) Judge(step *picture.Step) guard.Finding {
 
 // follow adds a finding to its streak.
 func (e *evidence) follow(s sign, t timing, f finding) finding {
-	if f.isNewSign && e.settings.DistributionMode == rules.ModeShadow {
-		f.grade = ordinary
-	}
 	if f.grade == harmful && e.streaks[s] == nil {
 		e.streaks[s] = &streak{}
 	}
@@ -79,14 +76,14 @@ func (e *evidence) follow(s sign, t timing, f finding) finding {
 	return f
 }
 
-// findBreach returns nil if there is none. A sign that new_rules may limit hides no other.
-func (e *evidence) findBreach() (leading *streak) {
+// findBreach returns nil if there is none.
+func (e *evidence) findBreach() *streak {
 	for _, s := range e.streaks {
-		if s.isBreach() && (leading == nil || leading.last.isNewSign && !s.last.isNewSign) {
-			leading = s
+		if s.isBreach() {
+			return s
 		}
 	}
-	return leading
+	return nil
 }
 
 func (e *evidence) evaluate(findings []finding, own []*instance) guard.Finding {
@@ -101,9 +98,6 @@ func (e *evidence) evaluate(findings []finding, own []*instance) guard.Finding {
 		result.Verdict = rules.VerdictBreached
 		others := describe(findings, func(f finding) bool { return f.grade >= dearer && f.gauge != worst.gauge })
 		result.Reason = joinSentences(worst.text, e.yardsticks[worst.gauge].Describe(), others)
-		if worst.isNewSign && e.settings.DistributionMode == rules.ModeNotify {
-			result.NoteHeldBack(rules.ModeNotify, "this finding")
-		}
 	case worst.grade == harmful:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, worst.text
 	case worst.grade == dearer:

@@ -3,7 +3,6 @@ package work
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
@@ -18,22 +17,7 @@ import (
 // mostProbeRate is in requests a second. A route that loses no more may have had only its probes.
 const mostProbeRate = 1
 
-// mode is the limit that new_rules sets for lost answers.
-func (r *rule) mode() rules.EnforcementMode {
-	return cmp.Or(r.settings.DistributionMode, rules.ModeEnforce)
-}
-
 func isWholeRefusal(l *losses.Loss) bool { return l.IsReplaced && l.Route == "" && l.Instance == "" }
-
-// modeOf doesn't limit what the rule has always found: a surge of the answers that the plan names, or of plain 4xx.
-func (r *rule) modeOf(l *losses.Loss) rules.EnforcementMode {
-	code, _ := strconv.Atoi(l.Status)
-	mayBePlain := l.Status == "" || code/100 == 4 && code != 429
-	if isWholeRefusal(l) && (r.source.Rejected != nil || mayBePlain) {
-		return rules.ModeEnforce
-	}
-	return r.mode()
-}
 
 // AcceptLostRoutes takes effect with the next step.
 func (e *evidence) AcceptLostRoutes(accepted ceiling.List) { e.accepted = accepted }
@@ -44,14 +28,13 @@ func (e *evidence) followLosses(step *picture.Step) {
 	if e.loss == nil {
 		return
 	}
-	isMeant := e.removesTraffic && !e.isLikeErrors(e.loss)
-	if isMeant || e.modeOf(e.loss) == rules.ModeShadow {
+	if isMeant := e.removesTraffic && !e.isLikeErrors(e.loss); isMeant {
 		e.loss = nil
 	}
 }
 
 func (r *rule) isLikeErrors(l *losses.Loss) bool {
-	return l.IsLikeErrors && r.settings.RefusalsRollBack && r.mode() == rules.ModeEnforce
+	return l.IsLikeErrors && r.settings.RefusalsRollBack
 }
 
 func (e *evidence) withLoss(result guard.Finding) guard.Finding {
@@ -60,9 +43,6 @@ func (e *evidence) withLoss(result guard.Finding) guard.Finding {
 		e.loss = nil
 	case l != nil && l.IsProven:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictBreached, "", l.Reason
-		if mode := e.modeOf(l); mode < rules.ModeEnforce {
-			result.NoteHeldBack(mode, "lost good answers")
-		}
 	case result.Verdict != rules.VerdictHealthy:
 	case l != nil && !l.IsUnjudged:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, l.Reason
@@ -102,7 +82,7 @@ func addLostShare(result *guard.Finding, l *losses.Loss) {
 // GraveLoss implements grave.Answers.
 func (e *evidence) GraveLoss() (text string, since time.Time) {
 	l := e.loss
-	if l == nil || !l.IsProven || !l.IsGrave || e.mode() < rules.ModeEnforce {
+	if l == nil || !l.IsProven || !l.IsGrave {
 		return "", time.Time{}
 	}
 	return l.Reason, e.ago(l.Duration)

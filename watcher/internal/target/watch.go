@@ -89,7 +89,7 @@ const (
 
 func (w Watch) weigh(spec rules.RuleSpec, e rules.Evaluation) finding {
 	isInherited := e.Attribution.Cause == rules.CauseAffectsAllVersions
-	mayBeOldFindings := spec.AsksWithoutOldScan && e.Verdict == rules.VerdictBreached && e.MaxPower < rules.PowerAuto
+	mayBeOldFindings := e.Verdict == rules.VerdictBreached && e.MaxPower < rules.PowerAuto && spec.CountsOnlyNewFindings()
 	switch {
 	case e.Verdict == rules.VerdictHealthy, e.Verdict == rules.VerdictBlind, e.Sign == serving.SignRemembers:
 		return nothing

@@ -57,13 +57,15 @@ one line, and warnings and errors are shown in full. To see all that was found o
   bakewatch check --live --format github
   bakewatch check checkout.toml --live --notes
   bakewatch check checkout.toml --explain
-  bakewatch check --edition 2027
   helm template ./chart | bakewatch check - --namespace shop
   bakewatch check --event payload.json --source github
   bakewatch check --config /etc/bakewatch/bakewatch.toml`,
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains([]string{"text", "json", "sarif", "github"}, c.format) {
 				return newUsageError("unknown --format %q: use text, json, sarif or github", c.format)
+			}
+			if c.edition != "" && c.edition != "2027" {
+				return newUsageError("there is only one set of defaults: leave out --edition")
 			}
 			if c.format == "text" {
 				c.format = string(p.outputFormat)
@@ -82,7 +84,8 @@ one line, and warnings and errors are shown in full. To see all that was found o
 	cmd.Flags().BoolVar(&c.showsAllNotes, "notes", false, "with --live, print every note instead of one line for each service")
 	cmd.Flags().StringVar(&c.format, "format", "text", "text, json, sarif or github (annotations)")
 	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", "", "of the workloads in manifests that name none")
-	cmd.Flags().StringVar(&c.edition, "edition", "", "print what this edition, such as 2027, would change for these files")
+	cmd.Flags().StringVar(&c.edition, "edition", "", "no effect")
+	_ = cmd.Flags().MarkHidden("edition") // fails only for an unknown flag
 	c.event.addFlags(cmd)
 	return cmd
 }
@@ -94,9 +97,6 @@ func (p *Program) checkAndPrint(cmd *cobra.Command, args []string, c configCheck
 	found, err := p.checkFiles(cmd.Context(), args, c)
 	if err != nil {
 		return err
-	}
-	if c.edition != "" && !found.problems.HasErrors() {
-		return p.printEditionChanges(found, c)
 	}
 	for d := range found.plansByDaemonConfig {
 		if len(args) > 0 || !d.DerivesPlans("") {

@@ -207,22 +207,28 @@ func toProblemJSONReports(findings []livecheck.LocatedFinding) []configProblemJS
 
 func (f configCheckResult) noteSurprises() (notes []livecheck.LocatedFinding) {
 	for daemon, plans := range f.plansByDaemonConfig {
-		if daemon != nil && daemon.Edition == "" && !f.problems.HasErrors() {
-			about := configs.Problem{File: daemon.FilePath, Message: planorigin.NoEdition, Hint: planorigin.NoEditionHint}
-			notes = append(notes, livecheck.LocatedFinding{Problem: about, Level: livecheck.LevelNote, CheckName: "edition"})
-		}
 		if daemon != nil && !f.problems.HasErrors() {
+			notes = append(notes, toOutdatedNotes(daemon.NoteOutdatedKeys(), "")...)
 			notes = append(notes, noteAnswersFromPhone(daemon, plans)...)
 		}
 		for _, plan := range plans {
+			config := cmp.Or(daemon, &configs.DaemonConfig{})
+			notes = append(notes, toOutdatedNotes(config.NoteOutdatedKeysOfPlan(plan), plan.Service)...)
 			found := livecheck.NoteSurprises(plan)
 			if daemon != nil {
 				found = append(found, livecheck.NoteRouting(daemon, plan)...)
 			}
 			for _, note := range found {
-				notes = append(notes, note.Locate(cmp.Or(daemon, &configs.DaemonConfig{}), plan))
+				notes = append(notes, note.Locate(config, plan))
 			}
 		}
+	}
+	return notes
+}
+
+func toOutdatedNotes(lines configs.Problems, service string) (notes []livecheck.LocatedFinding) {
+	for _, line := range lines {
+		notes = append(notes, livecheck.LocatedFinding{Problem: line, Level: livecheck.LevelNote, CheckName: "outdated", Service: service})
 	}
 	return notes
 }

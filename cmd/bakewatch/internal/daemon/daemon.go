@@ -37,7 +37,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/internal/outage"
 	"github.com/bakewatch/bakewatch/internal/panics"
-	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/internal/week/weekcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -122,9 +121,6 @@ func (d *Daemon) open(ctx context.Context) error {
 		return err
 	}
 	d.wire()
-	if file := d.cfg.DaemonConfigAtStart; file.Edition == "" {
-		d.cfg.Log.Info(planorigin.NoEdition, "file", file.FilePath, "hint", planorigin.NoEditionHint)
-	}
 	for _, step := range []func(context.Context) error{
 		d.health.createRetentionMonitor,
 		d.partition.Join, d.createRollbackSwitch, d.loadPlans, d.createSamplerAndStartEmbeddedPrometheus, d.clockFollower.SetIfFarOff, d.identities.createIdentityProvider, d.openWebServer,

@@ -16,7 +16,7 @@ type Setting struct{ Name, Lines string }
 const controlLine = "rollback = [{ use = 'deployer', reversible = true, control = true }]\n"
 
 // Settings are compared on the same releases.
-var Settings = []Setting{{"edition", WithEdition.PlanLines}, {"edition and control", WithEdition.PlanLines + controlLine}}
+var Settings = []Setting{{"default rules", ""}, {"default rules and control", controlLine}}
 
 // These begin the tables of FormatStory and FormatPeer.
 const (

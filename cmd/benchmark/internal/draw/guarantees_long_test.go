@@ -123,7 +123,7 @@ func TestLooseningALimitNeverMakesItDoMore(t *testing.T) {
 		d := newDice(r.seed, "ladder")
 		ladder := pick(d, ladders...)
 		judgeAt := func(rung int) Result {
-			got, err := newWorld(r).judge(t.Context(), "merge_rules = true\nrule = [{ "+fmt.Sprintf(ladder.keys, ladder.values[rung])+" }]")
+			got, err := newWorld(r).judge(t.Context(), "rule = [{ "+fmt.Sprintf(ladder.keys, ladder.values[rung])+" }]")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -84,7 +84,7 @@ func TestBakewatchIsChargedLikeItsPeers(t *testing.T) {
 	r := newPlainRelease()
 	r.service.strategy, r.service.isInPlace = rules.StrategyRolling, true // the restart fails requests before the onset
 	withSteadyErrors(&r)
-	result, err := r.Judge(t.Context(), WithEdition.PlanLines)
+	result, err := r.Judge(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 // The proofs that are plan tests have a test of this name in package plantest. Neither may run beside other tests.
 func TestEveryGuardIsNeeded(t *testing.T) {
 	for _, g := range guard.List() {
-		if isPlanTest := strings.Contains(g.Proof, ": "); isPlanTest {
+		if isPlanTest := strings.Contains(g.Proof, ": "); isPlanTest || g.Name == guard.FormerLimit { // package repotest has that one's
 			continue
 		}
 		t.Run(string(g.Name), func(t *testing.T) {

@@ -204,7 +204,7 @@ func FormatRetellingsReport(results []RetellingsResult) string {
 |---|---|
 | retellings of names, events and outages with another result | %d of %d |
 | retellings of time with another result | %d of %d |
-| under the edition: healthy releases that page for an early event or a constant label | %d of %d |
+| healthy releases that page for an early event or a constant label | %d of %d |
 | versions that never served, and pass or become a target | %d of %d |
 `
 	return fmt.Sprintf(table, len(results), releases, differences-ofTime.different, tellings-ofTime.tellings, ofTime.different, ofTime.tellings,

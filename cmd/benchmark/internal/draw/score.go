@@ -14,24 +14,15 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// So many seeds have a line in each Scorecard.
+// So many seeds have a line in the scorecard.
 const (
 	scoredReleases, scoredWideReleases, scoredDays = 1500, 300, 75
 
 	ScoredSeeds = scoredReleases + scoredWideReleases + scoredDays
 )
 
-// Scorecard is a record of how the seeds end with one kind of plan.
-type Scorecard struct {
-	File      string // in this package's folder
-	PlanLines string
-}
-
-// The scorecards.
-var (
-	WithoutEdition = Scorecard{File: "testdata/scorecard.txt"}
-	WithEdition    = Scorecard{File: "testdata/scorecard-2027.txt", PlanLines: "edition = '2027'\n"}
-)
+// ScorecardFile records how the seeds end. It is in this package's folder.
+const ScorecardFile = "testdata/scorecard.txt"
 
 // Scored is a Release or Days.
 type Scored interface {

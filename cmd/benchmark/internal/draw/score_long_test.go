@@ -12,13 +12,7 @@ import (
 
 func TestScorecardIsAsRecorded(t *testing.T) {
 	t.Parallel()
-	t.Run("without the edition", func(t *testing.T) { checkScorecard(t, WithoutEdition, 100, "-scorecard") })
-	t.Run("with the edition", func(t *testing.T) { checkScorecard(t, WithEdition, 30, "-scorecard -edition") })
-}
-
-func checkScorecard(t *testing.T, which Scorecard, fewSeeds int, flags string) {
-	t.Parallel()
-	text, err := os.ReadFile(which.File)
+	text, err := os.ReadFile(ScorecardFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,15 +20,15 @@ func checkScorecard(t *testing.T, which Scorecard, fewSeeds int, flags string) {
 	if err != nil || len(card) != ScoredSeeds {
 		t.Fatalf("%d lines, %v", len(card), err)
 	}
-	for _, seed := range ListScored(testsize.Choose(fewSeeds, ScoredSeeds)) {
+	for _, seed := range ListScored(testsize.Choose(100, ScoredSeeds)) {
 		t.Run(seed.Name(), func(t *testing.T) {
 			t.Parallel()
-			got, story, err := seed.Score(t.Context(), which.PlanLines)
+			got, story, err := seed.Score(t.Context(), "")
 			if err != nil {
 				t.Fatal(err)
 			}
 			if want := card[seed.Name()]; got.String() != want.String() {
-				t.Errorf("got  %s\nwant %s\nIf that is intended: go run ./cmd/benchmark %s\n%s", got, want, flags, story)
+				t.Errorf("got  %s\nwant %s\nIf that is intended: go run ./cmd/benchmark -scorecard\n%s", got, want, story)
 			}
 		})
 	}

@@ -81,14 +81,11 @@ func NewShift(seed uint64) Shift {
 
 func (s Shift) String() string { return fmt.Sprintf("authority=%s %s", s.authority.name, s.days) }
 
-// Judge is that of Days. With the edition, the chat is one without threads.
-func (s Shift) Judge(ctx context.Context, hasEdition bool) (ShiftResult, error) {
-	lines := s.authority.lines
-	if hasEdition {
-		lines, s.days.chatFilter = lines+"edition = '2027'\n", paging.Results
-	}
-	result, err := s.days.Judge(ctx, lines)
-	r := ShiftResult{shift: s, result: result, hasEdition: hasEdition}
+// Judge is that of Days. The chat is one without threads.
+func (s Shift) Judge(ctx context.Context) (ShiftResult, error) {
+	s.days.chatFilter = paging.Results
+	result, err := s.days.Judge(ctx, s.authority.lines)
+	r := ShiftResult{shift: s, result: result}
 	for _, v := range result.releases {
 		r.Releases = append(r.Releases, r.readRelease(v))
 	}
@@ -99,9 +96,8 @@ func (s Shift) Judge(ctx context.Context, hasEdition bool) (ShiftResult, error) 
 type ShiftResult struct {
 	Releases []ShiftRelease
 
-	shift      Shift
-	result     DaysResult
-	hasEdition bool
+	shift  Shift
+	result DaysResult
 }
 
 // ShiftRelease has the truth about a release, and the messages during its life.
@@ -185,7 +181,7 @@ func (r ShiftResult) CountChatMessages(of ShiftRelease) (count int) {
 func (r ShiftResult) Story() string { return r.result.Story() }
 
 func (r ShiftResult) String() string {
-	return fmt.Sprintf("edition=%t %s [%s]", r.hasEdition, r.shift, strings.Join(r.result.notes, "; "))
+	return fmt.Sprintf("%s [%s]", r.shift, strings.Join(r.result.notes, "; "))
 }
 
 func describePage(t Told) string {

@@ -21,8 +21,6 @@ type telling struct {
 	restartAt int // 0: never
 	outage    serverOutage
 	timeTelling
-	// hasEdition is also that of the plain telling which it is held against.
-	hasEdition bool
 }
 
 type naming string

@@ -19,7 +19,7 @@ type comparer struct {
 
 // plainKind has the two differences that the manual promises. A version label can't tell settings apart, so they are
 // judged as if there were none. And what is irreversible stays live.
-type plainKind struct{ hasVersions, isIrreversible, hasEdition bool }
+type plainKind struct{ hasVersions, isIrreversible bool }
 
 // told is what is kept of a run.
 type told struct {
@@ -61,7 +61,7 @@ func (c comparer) countTime(t telling, retold told, isDifferent bool) (counts ti
 	count(&counts.trustedGhosts, retold.trustsGhost)
 	mightMislead := t.lead > 0 || t.label != "" && c.story.service.hasVersions
 	for i, v := range c.story.versions {
-		isAtRisk := t.hasEdition && mightMislead && !v.isBad()
+		isAtRisk := mightMislead && !v.isBad()
 		count(&counts.healthy, isAtRisk)
 		count(&counts.healthyPaged, isAtRisk && retold.accounts[i].pages > 0)
 	}
@@ -70,13 +70,13 @@ func (c comparer) countTime(t telling, retold told, isDifferent bool) (counts ti
 
 func (c comparer) tellPlainly(ctx context.Context, like telling) (told, error) {
 	labelsTell := like.naming != onlySettings && like.label == ""
-	kind := plainKind{hasVersions: c.story.service.hasVersions && labelsTell, isIrreversible: like.mark != "", hasEdition: like.hasEdition}
+	kind := plainKind{hasVersions: c.story.service.hasVersions && labelsTell, isIrreversible: like.mark != ""}
 	if known, isKnown := c.plain[kind]; isKnown {
 		return known, nil
 	}
 	story := c.story
 	story.service.hasVersions = kind.hasVersions
-	t := telling{hasEdition: kind.hasEdition}
+	var t telling
 	if kind.isIrreversible {
 		t.mark = markedFirst
 	}

@@ -55,9 +55,6 @@ type tellingRun struct {
 }
 
 func (d Days) tell(ctx context.Context, t telling, planLines string) (told, error) {
-	if t.hasEdition {
-		planLines += "\n" + editionLine
-	}
 	plans, err := loadPlans(d.service, planLines)
 	if err != nil {
 		return told{}, err

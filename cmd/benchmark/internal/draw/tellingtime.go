@@ -18,7 +18,6 @@ const (
 	// catchUpTime is how long a decision may take after an event that came late.
 	catchUpTime = 2 * minute
 
-	editionLine = "edition = '2027'\n"
 	// ghostVersion is announced, and never runs.
 	ghostVersion = "1.9"
 )
@@ -99,7 +98,6 @@ var timeAspects = []aspect{
 
 func drawEarlyEvent(t *telling, d dice, _ Days) {
 	t.lead = int(d.size(minute, longestLead)) / tick * tick
-	t.hasEdition = true
 	t.isPush = d.chance(0.7)
 }
 
@@ -112,14 +110,13 @@ func drawLabelling(t *telling, d dice, _ Days) {
 
 // drawGhost announces it during a watch or after one, and so late that no page about it is due before the next release.
 func drawGhost(t *telling, d dice, story Days) {
-	t.hasEdition = true
 	t.ghost = ghost{release: d.IntN(len(story.versions)), fails: d.chance(0.5)}
 	t.ghost.after = d.seconds(releaseInterval-longestLead, releaseInterval-5*minute)
 }
 
 // drawTellingOfTime adds a restart of the daemon to some.
 func drawTellingOfTime(d dice, story Days) telling {
-	t := telling{hasEdition: d.chance(0.5)}
+	var t telling
 	pick(d, timeAspects...).draw(&t, d, story)
 	if d.chance(0.25) {
 		t.restartAt = drawMoment(d, story)
@@ -191,7 +188,6 @@ func (t telling) describeTime(add func(name, value string)) {
 			add(name, value)
 		}
 	}
-	addIf(t.hasEdition, "edition", "2027")
 	addIf(t.lead > 0 && t.isPush, "the only event is early by", duration(t.lead).String())
 	addIf(t.lead > 0 && !t.isPush, "the start is early by", duration(t.lead).String())
 	addIf(t.delay > 0, "the only event is late by", duration(t.delay).String())

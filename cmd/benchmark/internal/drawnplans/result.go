@@ -75,18 +75,18 @@ var promises = []promise{
 		func(r Result) bool { return r.outcome.HasPassed },
 	},
 	{
-		"with the edition, the alert never fired, and people were paged or it was rolled back",
-		Result.isQuietUnderEdition,
+		"the alert never fired, and people were paged or it was rolled back",
+		Result.isQuiet,
 		func(r Result) bool { return r.toldAt() < harness.Never },
 	},
 	{
-		"with the edition, the alert never fired, and the version didn't pass",
-		Result.isQuietUnderEdition,
+		"the alert never fired, and the version didn't pass",
+		Result.isQuiet,
 		func(r Result) bool { return !r.outcome.HasPassed },
 	},
 }
 
-func (r Result) isQuietUnderEdition() bool { return r.trial.plan.edition && r.alert.neverFires() }
+func (r Result) isQuiet() bool { return r.alert.neverFires() }
 
 // isOnlyEstimated is true if no bucket ends between the limit and the quantile. Such a version may pass if it is no worse than its target.
 func (r Result) isOnlyEstimated() bool {
@@ -126,12 +126,9 @@ func FormatReport(all []Result) string {
 		possible := where(all, p.applies)
 		fmt.Fprintf(&page, "| %s | %d | %d |\n", p.breach, len(where(possible, p.isBroken)), len(possible))
 	}
-	page.WriteString("\n## Far above the limit\n\n| plans | releases | rolled back | median |\n|---|---|---|---|\n")
-	for _, edition := range []bool{false, true} {
-		bad := where(all, func(r Result) bool { return r.isPlainlyBad() && r.trial.plan.edition == edition })
-		name := map[bool]string{false: "without the edition", true: "with the edition"}[edition]
-		fmt.Fprintf(&page, "| %s | %d | %d | %s |\n", name, len(bad), len(where(bad, Result.isRolledBack)), harness.FormatSecond(medianRollback(bad)))
-	}
+	page.WriteString("\n## Far above the limit\n\n| releases | rolled back | median |\n|---|---|---|\n")
+	bad := where(all, Result.isPlainlyBad)
+	fmt.Fprintf(&page, "| %d | %d | %s |\n", len(bad), len(where(bad, Result.isRolledBack)), harness.FormatSecond(medianRollback(bad)))
 	return page.String()
 }
 

@@ -61,7 +61,6 @@ type plan struct {
 	edges    []float64 // of the histogram
 	window   int
 	judge    string // a key of the rule; may be empty
-	edition  bool
 }
 
 var bucketLayouts = [][]float64{
@@ -88,7 +87,7 @@ func New(seed uint64) Trial {
 func drawPlan(d dice) plan {
 	p := plan{
 		max: pick(d, 0.005, 0.01, 0.02, 0.05, 0.1), edges: pick(d, bucketLayouts...), window: minute * pick(d, 1, 2, 5, 5, 10),
-		judge: pick(d, "", "", ", compare_to = []", ", judge = 'threshold'"), edition: d.IntN(2) == 0,
+		judge: pick(d, "", "", ", compare_to = []", ", judge = 'threshold'"),
 	}
 	if d.IntN(2) == 0 {
 		p.max, p.quantile = pick(d, 0.1, 0.2, 0.25, 0.3, 0.4, 0.5, 0.75, 1), pick(d, 0.9, 0.95, 0.99)
@@ -134,19 +133,15 @@ func (p plan) rule() string {
 	return fmt.Sprintf("{ %s, window = '%s'%s }", limit, duration(p.window), p.judge)
 }
 
-// toml has the keys of the README's plan, with the edition or before it.
+// toml has the keys of the README's plan.
 func (p plan) toml() string {
-	defaults := "pace = 'quick'\nmerge_rules = true\n"
-	if p.edition {
-		defaults = "edition = '2027'\n"
-	}
-	return defaults + "select.version = 'version'\nrule = [" + p.rule() + "]\n"
+	return "select.version = 'version'\nrule = [" + p.rule() + "]\n"
 }
 
 // String describes the trial in one line.
 func (t Trial) String() string {
-	return fmt.Sprintf("seed=%d %s edition=%t buckets=%d rate=%.3g old-share=%g before=%.2gx since=%dm %s: %.2gx from %s",
-		t.seed, t.plan.rule(), t.plan.edition, len(t.plan.edges), t.rate, t.oldShare, t.before, t.beforeSince/minute, t.change, t.after, duration(t.changed.from))
+	return fmt.Sprintf("seed=%d %s buckets=%d rate=%.3g old-share=%g before=%.2gx since=%dm %s: %.2gx from %s",
+		t.seed, t.plan.rule(), len(t.plan.edges), t.rate, t.oldShare, t.before, t.beforeSince/minute, t.change, t.after, duration(t.changed.from))
 }
 
 func duration(seconds int) rules.Duration {

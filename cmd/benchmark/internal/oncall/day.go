@@ -18,8 +18,7 @@ var teams = []string{"payments", "search", "shipping", "accounts"}
 
 // Day has the shifts of several services, which all begin at once.
 type Day struct {
-	HasEdition bool
-	Shifts     []draw.ShiftResult
+	Shifts []draw.ShiftResult
 }
 
 // notice is a message of the day, as a pager would get it.
@@ -78,7 +77,7 @@ func (d Day) Play(ctx context.Context, folder string) (Report, error) {
 
 func (d Day) play(ctx context.Context, folder string, send sender) (Report, error) {
 	r := Report{day: d}
-	p, err := startPagers(ctx, folder, d.HasEdition)
+	p, err := startPagers(ctx, folder)
 	if err != nil {
 		return r, err
 	}

@@ -21,9 +21,9 @@ func drawDay(t *testing.T) Day {
 	for seed := range uint64(testsize.Choose(10, 40)) {
 		seeds = append(seeds, 100+seed)
 	}
-	day := Day{HasEdition: true}
+	var day Day
 	for _, seed := range seeds {
-		shift, err := draw.NewShift(seed).Judge(t.Context(), true)
+		shift, err := draw.NewShift(seed).Judge(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,10 +60,9 @@ func TestEachPageOfADayIsTrueAndNotifiesItsOwnTeam(t *testing.T) {
 		}
 	}
 
-	day.HasEdition = false // of the channels
 	r := play(t, day, sendEachMessage)
 	inPagerDuty, inAlertmanager := r.findLostPages()
-	for _, f := range []finding{inPagerDuty, inAlertmanager, r.findMutedAlerts(), r.findUnseenRollbacks(), r.findStrayEvents()} {
+	for _, f := range []finding{inPagerDuty, inAlertmanager, r.findUnseenRollbacks(), r.findStrayEvents()} {
 		t.Logf("without a book, %s: %d of %d", f.name, len(f.faults), f.all)
 		if len(f.faults) == 0 {
 			t.Errorf("the day can't show %s", f.name)

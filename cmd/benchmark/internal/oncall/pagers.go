@@ -44,29 +44,28 @@ type runningPagers struct {
 	firing         []pagertest.Alert
 }
 
-func startPagers(ctx context.Context, folder string, hasEdition bool) (*runningPagers, error) {
+func startPagers(ctx context.Context, folder string) (*runningPagers, error) {
 	real, err := pagertest.StartAlertmanager(ctx, folder, teams...)
 	if err != nil {
 		return nil, err
 	}
 	p := &runningPagers{alertmanager: real, pagerDuty: &pagertest.PagerDuty{}, toPagerDuty: map[string]actions.Notifier{}}
 	p.server = httptest.NewServer(p.pagerDuty)
-	if err := p.connect(folder, hasEdition); err != nil {
+	if err := p.connect(folder); err != nil {
 		p.stop()
 		return nil, err
 	}
 	return p, nil
 }
 
-func (p *runningPagers) connect(folder string, hasEdition bool) (err error) {
+func (p *runningPagers) connect(folder string) (err error) {
 	log := slog.New(slog.DiscardHandler)
 	alerts, _ := alertmanager.NewChannelKind().NewDefaultOptions().(*alertmanager.Options)
 	alerts.URL, alerts.ExtraLabels = p.alertmanager.URL, map[string]string{"team": "$owner"}
-	alerts.NamesBySeverity, alerts.KeepsOutageCritical = hasEdition, hasEdition
 	p.toAlertmanager, err = alerts.NewNotifier("alerts", log)
 	for _, team := range teams {
 		o, _ := pagerduty.NewChannelKind().NewDefaultOptions().(*pagerduty.Options)
-		o.EventsURL, o.RoutingKeyFile, o.AlertsOnRollback = p.server.URL+"/v2/enqueue", filepath.Join(folder, team), hasEdition
+		o.EventsURL, o.RoutingKeyFile = p.server.URL+"/v2/enqueue", filepath.Join(folder, team)
 		writeErr := os.WriteFile(o.RoutingKeyFile, []byte(routingKeyOf(team)), 0o600)
 		channel, channelErr := o.NewNotifier(team, log)
 		p.toPagerDuty[team], err = channel, errors.Join(err, writeErr, channelErr)

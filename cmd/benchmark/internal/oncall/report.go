@@ -9,12 +9,12 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
 )
 
-// The most that people should get under the edition.
+// The most that people should get.
 const chatOfHealthy, chatOfRollback, wordsBeforeLink = 1, 3, 60
 
 func (r Report) listFindings() []finding { return slices.Concat(r.listPromises(), r.findNoise()) }
 
-// listPromises has what must never happen under the edition.
+// listPromises has what must never happen.
 func (r Report) listPromises() []finding {
 	inPagerDuty, inAlertmanager := r.findLostPages()
 	return []finding{
@@ -65,16 +65,15 @@ func (r Report) ListFaults() (lines []string) {
 	return lines
 }
 
-// FormatReport returns a page of Markdown about the same day without and with the edition.
-func FormatReport(firstSeed uint64, without, with Report) string {
+// FormatReport returns a page of Markdown.
+func FormatReport(firstSeed uint64, r Report) string {
 	releases := 0
-	with.forEachRelease(func(int, *draw.ShiftRelease) { releases++ })
+	r.forEachRelease(func(int, *draw.ShiftRelease) { releases++ })
 	var page strings.Builder
-	fmt.Fprintf(&page, "# A day on call\n\n%d releases of %d services in %d teams, from seed %d.\n\n", releases, len(with.day.Shifts), len(teams), firstSeed)
-	page.WriteString("| | without the edition | with it |\n|---|---|---|\n")
-	before := without.listFindings()
-	for i, f := range with.listFindings() {
-		fmt.Fprintf(&page, "| %s | %d of %d | %d of %d |\n", f.name, len(before[i].faults), before[i].all, len(f.faults), f.all)
+	fmt.Fprintf(&page, "# A day on call\n\n%d releases of %d services in %d teams, from seed %d.\n\n", releases, len(r.day.Shifts), len(teams), firstSeed)
+	page.WriteString("| mistake | made | possible |\n|---|---|---|\n")
+	for _, f := range r.listFindings() {
+		fmt.Fprintf(&page, "| %s | %d | %d |\n", f.name, len(f.faults), f.all)
 	}
 	return page.String() + "\n"
 }

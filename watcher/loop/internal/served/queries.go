@@ -43,7 +43,7 @@ type errorRule struct {
 // findErrorRule returns the plan's first error rate rule about the service's own series, or else that of its proxy.
 func findErrorRule(plan *rules.Plan) (ofProxy errorRule) {
 	for _, spec := range plan.WithoutGuesses().Rules {
-		if spec.IsAddedErrorRule() { // a target from it would let the plan's other rules roll back where they couldn't
+		if spec.WasDeniedRollbacks() { // a target from it would let the plan's other rules roll back where they couldn't
 			continue
 		}
 		var options errorrate.Options

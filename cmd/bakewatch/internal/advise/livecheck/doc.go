@@ -21,7 +21,7 @@
 //	cost              the series and queries of a plan's evaluation, their time, and the size of its past
 //	sensitivity       the smallest regression that a rule can see, at the last day's mean traffic
 //	meaning           a key or an order that may not do what its author expects
-//	edition           a config file that names none
+//	outdated          a key with a former name, or without effect
 //	guess             metrics that a derived plan has chosen by their shape
 //	executor, channel whether they could act
 //	control           whether control = true would start one, and why not

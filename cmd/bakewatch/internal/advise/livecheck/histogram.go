@@ -81,7 +81,7 @@ func (c *ruleCheck) judgesMean() bool {
 	isUsable := func(kind rules.ControlGroupKind) bool {
 		return kind != rules.ControlLoadTest && kind != rules.ControlLastWeek
 	}
-	return c.spec.DistributionMode > rules.ModeShadow && c.spec.RequiredImprovement.IsZero() && (c.spec.ControlGroups == nil || slices.ContainsFunc(c.spec.ControlGroups, isUsable))
+	return c.spec.EvaluationMethod == "" && c.spec.RequiredImprovement.IsZero() && (c.spec.ControlGroups == nil || slices.ContainsFunc(c.spec.ControlGroups, isUsable))
 }
 
 func findSharedEdges(seriesPerBucket []rules.Sample) (edges []float64, spellings map[float64][]string) {

@@ -19,7 +19,7 @@ func (c *ruleCheck) checkInstances() {
 	case slices.ContainsFunc(c.plan.Rules, func(s rules.RuleSpec) bool { return s.Kind == rules.KindPods }): // the cluster tells
 	default:
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "no series tells which instances are up, so a version that never starts is asked about, not rolled back").
-			withHint(`if a job scrapes the instances, list a rule with kind = %q, select = "none" and targets = 'up{job="JOB"}'%s`, rules.KindInstances, c.adviseMerging()))
+			withHint(`if a job scrapes the instances, list a rule with kind = %q, select = "none" and targets = 'up{job="JOB"}'`, rules.KindInstances))
 	}
 }
 

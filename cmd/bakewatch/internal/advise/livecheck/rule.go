@@ -73,10 +73,6 @@ func (c *Checker) newRuleCheck(ctx context.Context, plan rules.Plan, spec rules.
 
 // run stops at a mistake from which others would only follow.
 func (c *ruleCheck) run() {
-	if c.spec.IsAddedErrorRule() {
-		c.checkAddedErrorRule()
-		return
-	}
 	if c.spec.Origin == rules.OriginExceptions {
 		c.checkExceptionsRule()
 		return
@@ -191,9 +187,6 @@ func (c *ruleCheck) report(f Finding) {
 	}
 	if !strings.HasPrefix(f.Key, "select.") && f.Key != "interval" && !f.isAboutDaemonFile() {
 		f.RuleName = c.spec.Name
-		if f.IsMistake() && f.Hint != "" {
-			f.Hint += c.adviseMerging()
-		}
 	}
 	if environment := c.placeholderValues["environment"]; environment != "" && !f.isAboutDaemonFile() {
 		f.Message = "in " + environment + ", " + f.Message

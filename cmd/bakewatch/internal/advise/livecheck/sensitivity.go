@@ -138,7 +138,7 @@ func (c *ruleCheck) readHistory(events countedEvents, span time.Duration) (histo
 // countTests returns how many rules share the plan's false alarms.
 func (c *ruleCheck) countTests() (tests int) {
 	for _, spec := range c.plan.Rules {
-		if spec.EvaluationMethod == "" && !spec.IsAddedErrorRule() {
+		if spec.EvaluationMethod == "" {
 			tests++
 		}
 	}

@@ -104,7 +104,7 @@ func TestErrorsCanBeAcceptedUnlessGraveOrOverALimit(t *testing.T) {
 		{"", 400, "answer ben accept refused"},
 		{", max = '2%'", 50, "answer ben accept refused"},
 	} {
-		requirePass(t, "authority = [{ decide = 'ask' }]\nmerge_rules = true\nrule = [{ kind = 'error-rate'"+c.keys+" }]",
+		requirePass(t, "authority = [{ decide = 'ask' }]\nrule = [{ kind = 'error-rate'"+c.keys+" }]",
 			loadRequests("1.0", 60, 60, 1000, 1)+loadRequests("1.1", 0, 20, 1000-c.bad, c.bad)+"announce 1.1 by=ana\nadvance 4m\nexpect ruling ask\n"+c.rest)
 	}
 }

@@ -143,7 +143,6 @@ type appStory struct {
 	labels               string // of the event
 }
 
-const ofEdition = "edition = '2027'\n"
 
 func (s appStory) parse(t *testing.T) *plantest.Script {
 	t.Helper()

@@ -107,11 +107,11 @@ func TestProbeIsSecondSignal(t *testing.T) {
 		},
 		"unless the plan says so": {
 			processes: releases(), probes: []probed{probe("shop", broken(404)), blog},
-			plan: withProbe + "merge_rules = true\nrule = [{ name = 'blackbox', severity = 'critical' }]", script: "advance 3m30s\nexpect rollback 1.0",
+			plan: withProbe + "rule = [{ name = 'blackbox', severity = 'critical' }]", script: "advance 3m30s\nexpect rollback 1.0",
 		},
 		"a probe in shadow mode confirms nothing": {
 			processes: releases(isSilent), probes: []probed{probe("shop", broken(400)), blog},
-			plan: withProbe + "merge_rules = true\nrule = [{ name = 'blackbox', mode = 'shadow' }]", script: "advance 5m\n" + staysAtQuestion,
+			plan: withProbe + "rule = [{ name = 'blackbox', mode = 'shadow' }]", script: "advance 5m\n" + staysAtQuestion,
 		},
 		"a shared proxy fails": {
 			processes: releases(isSilent), probes: []probed{probe("shop", broken(0)), probe("wiki", broken(502)), blog}, plan: withProbe,

@@ -40,7 +40,7 @@ func TestARetryOfCeleryIsNoSuccess(t *testing.T) {
 		"all are retried at once": {"", load("started", 300, 900) + load("retried", 1, 890), "expect rollback 1.0"},
 		"retries are usual":       {"rule = [{ kind = 'error-rate', max = '1%' }]", load("started", 300, 300) + load("retried", 90, 90), passes},
 		"none was ever retried":   {"", load("started", 300, 300), passes},
-		"the rule is off":         {"merge_rules = true\nrule = [{ kind = 'error-rate', name = 'retries', enabled = false }]", load("started", 300, 300) + load("retried", 1, 300), passes},
+		"the rule is off":         {"rule = [{ kind = 'error-rate', name = 'retries', enabled = false }]", load("started", 300, 300) + load("retried", 1, 300), passes},
 	} {
 		plan := strings.Replace(presetPlanTOML, "prometheus-http", "celery", 1) + autoOrAsk + c.plan
 		script := "test t\n" + c.series + load("failed", 0, 0) + "passed 1.0\nannounce 1.1 by=ana\nadvance 7m\n" + c.want

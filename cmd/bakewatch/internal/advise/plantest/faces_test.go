@@ -26,7 +26,7 @@ func TestDownFailingAndRefusingAreOneSymptom(t *testing.T) {
 	dead := shop(oneRoute)
 	dead.restarts = []minutes{fromRelease}
 	beside := func(own app, others []app, script string) appStory {
-		return underEdition(script, append(others, own)...)
+		return withDefaults(script, append(others, own)...)
 	}
 	runAppStories(t, testsize.Cases(map[string]appStory{
 		"down beside failing":     beside(unscraped(outage, shop(oneRoute))[0], neighbors(answering("503", 1, outage)), isShared),
@@ -49,7 +49,7 @@ func TestAServiceThatGoesBackIsNoWitness(t *testing.T) {
 	own := shop(oneRoute, answering("500", 0.6, minutes{2.5, appFuture}))
 	own.restarts = []minutes{{2.45, 2.5}}
 	story := appStory{
-		apps: []app{own, git}, plan: ofEdition,
+		apps: []app{own, git},
 		before: "passed 6 service=git\nannounce 7 service=git by=eve\nadvance 150s\n", script: "advance 4m\nexpect rollback 1.0\nexpect no message \"2 services got worse\"",
 	}
 	runAppStories(t, map[string]appStory{"its own release broke it": story})
@@ -59,7 +59,7 @@ func TestTheUsualStartComesFromRecentStarts(t *testing.T) {
 	const waits = "advance 7m\nexpect no rollback"
 	quick, long := []minutes{{-120, -119.8}, {-80, -79.8}, {-40, -39.8}}, minutes{-200, -190}
 	dead := func(script string, restarts ...minutes) appStory {
-		return underEdition(script, app{name: "shop", past: 240, routes: oneRoute, restarts: append(restarts, fromRelease)})
+		return withDefaults(script, app{name: "shop", past: 240, routes: oneRoute, restarts: append(restarts, fromRelease)})
 	}
 	blips := dead(waits, long)
 	blips.apps[0].unscraped = []minutes{{-120, -119.3}, {-80, -79.3}, {-40, -39.3}}

@@ -26,7 +26,7 @@ func TestTargetIsWhatServed(t *testing.T) {
 		},
 		"a rule on trial discredits no version": {
 			[]process{original, runs("1.1", 0, 20, slowerBy(3)), badFrom(20)},
-			"merge_rules = true\nrule = [{ kind = 'latency', mode = 'shadow' }]",
+			"rule = [{ kind = 'latency', mode = 'shadow' }]",
 			"advance 20m\nexpect no message \"only because\"\n" + nextGoesBack + "expect rollback 1.1",
 		},
 	})
@@ -100,8 +100,7 @@ func TestRollbackThatMakesItWorse(t *testing.T) {
 }
 
 func TestQueryWhoseRangeCoversTheBadMinutes(t *testing.T) {
-	const slowQuery = `merge_rules = true
-rule = [{ name = "budget", kind = "query", max = "1%", expr = 'sum(rate(http_requests_total{job="shop", code="500"}[15m])) / sum(rate(http_requests_total{job="shop"}[15m]))' }]`
+	const slowQuery = `rule = [{ name = "budget", kind = "query", max = "1%", expr = 'sum(rate(http_requests_total{job="shop", code="500"}[15m])) / sum(rate(http_requests_total{job="shop"}[15m]))' }]`
 	runTimelines(t, map[string]timeline{
 		"it can't tell yet about a recovery": {
 			rollsBackTo(runs("1.0", 6, never)), slowQuery,
@@ -120,16 +119,15 @@ rule = [{ name = "budget", kind = "query", max = "1%", expr = 'sum(rate(http_req
 		},
 		"it doesn't wait while it gets worse": {
 			[]process{original, runs("1.1", 0, 6, declines), runs("1.0", 6, never, declines)},
-			`merge_rules = true
-rule = [{ name = "declined", kind = "query", max = 2000, expr = 'sum(increase(payments_total{job="shop", result="declined"}[2h]))' }]`,
+			`rule = [{ name = "declined", kind = "query", max = 2000, expr = 'sum(increase(payments_total{job="shop", result="declined"}[2h]))' }]`,
 			"advance 30m\nexpect message \"hasn't recovered\" to=pager" + hasNotRecovered,
 		},
 	})
 }
 
 func TestOwnRuleSpeaksOfItsOwnCounter(t *testing.T) {
-	const declined = "merge_rules = true\nrule = [{ name = 'declined-cards', kind = 'error-rate', errors = 'payments_total{result=\"declined\"}', requests = 'payments_total' }]"
-	const refused = "merge_rules = true\nrule = [{ name = 'refused', kind = 'error-rate', errors = 'http_requests_total{code=\"429\"}', requests = 'http_requests_total', max = '5%' }]"
+	const declined = "rule = [{ name = 'declined-cards', kind = 'error-rate', errors = 'payments_total{result=\"declined\"}', requests = 'payments_total' }]"
+	const refused = "rule = [{ name = 'refused', kind = 'error-rate', errors = 'http_requests_total{code=\"429\"}', requests = 'http_requests_total', max = '5%' }]"
 	runTimelines(t, map[string]timeline{
 		"declined cards are no outage": {
 			[]process{original, runs("1.1", 0, never, declines)},
@@ -152,7 +150,7 @@ func TestPassComparesWithThePredecessor(t *testing.T) {
 		},
 		"an old slot with other requests is no yardstick": {
 			[]process{runs("1.0", longAgo, never, slowerBy(0.05).during(0, never)), runs("1.1", 0, never)},
-			"merge_rules = true\nrule = [{ kind = 'latency', compare_to = ['before'] }]",
+			"rule = [{ kind = 'latency', compare_to = ['before'] }]",
 			"advance 12m\nexpect outcome passed\nexpect no message \"mean latency +\"",
 		},
 	})

@@ -6,11 +6,9 @@ import (
 	"testing"
 )
 
-const edition = "edition = '2027'\n"
 
-func withEditionRule(keys string) string { return edition + autoOrAsk + "rule = [{ " + keys + " }]" }
 
-func TestUnderTheEditionOnlyTheLimitActs(t *testing.T) {
+func TestOnlyTheLimitActs(t *testing.T) {
 	runInParallel(t, false)
 	series := loadRequests("1.0", 60, 60, 1999, 1) + loadRequests("1.1", 0, 20, 1960, 40)
 	const isTold = passesCalmly + "\nexpect message topic=within-limit"
@@ -22,9 +20,8 @@ func TestUnderTheEditionOnlyTheLimitActs(t *testing.T) {
 		"max = '1%', min_requests = 1000": rollsBack,
 		"max = '1%', min_requests = 9000": "announce 1.1 by=ana\nadvance 7m\nexpect no rollback\nexpect verdict error-rate low-traffic\nexpect outcome open",
 	} {
-		requirePass(t, withEditionRule("kind = 'error-rate', window = '2m', "+keys), series+want)
+		requirePass(t, withRule("kind = 'error-rate', window = '2m', "+keys), series+want)
 	}
-	requirePass(t, "max_decides = false\n"+withEditionRule("kind = 'error-rate', max = '5%'"), series+rollsBack)
 }
 
 func TestNoLimitGoesBackToAVersionThatDidWorse(t *testing.T) {
@@ -33,7 +30,7 @@ func TestNoLimitGoesBackToAVersionThatDidWorse(t *testing.T) {
 	const stays = "announce 1.1 by=ana\nadvance 20m\nexpect no rollback\nexpect no message \"passed\"\nexpect message \"already exceeded\" to=team-chat"
 	for _, judge := range []string{"", ", compare_to = []", ", judge = 'threshold'"} {
 		rule := "kind = 'error-rate', max = '2%', window = '2m'" + judge
-		for _, plan := range []string{withRule(rule), withEditionRule(rule)} {
+		for _, plan := range []string{withRule(rule), withRule(rule)} {
 			requirePass(t, plan, past+loadRequests("1.1", 0, 30, 960, 40)+stays)
 			requirePass(t, plan, past+loadRequests("1.1", 0, 30, 700, 300)+rollsBack)
 		}
@@ -48,7 +45,7 @@ func TestFirstSecondsOfAWindowDoNotStandForAllOfIt(t *testing.T) {
 `
 	const rule = "kind = 'error-rate', max = '2%', window = '5m', judge = 'threshold'"
 	requirePass(t, withRule(rule), series+rollsBack)
-	requirePass(t, withEditionRule(rule), series+passesCalmly)
+	requirePass(t, withRule(rule), series+passesCalmly)
 }
 
 // loadSpikes has 1.1 fail a fifth of its requests in some steps of 15s.
@@ -85,7 +82,7 @@ func TestALimitThatCannotBeMeasuredLeavesTheComparisonInCharge(t *testing.T) {
 	runInParallel(t, false)
 	for _, h := range []histogramShape{{edges: nil}, {edges: fineEdges}} {
 		series := "load 15s from -1h\n" + h.series("1.0", "x240 stale", []timedRoute{{"/", 600, 0.07}}) + h.serve("1.1", 15, []timedRoute{{"/", 600, 24}})
-		requirePass(t, withEditionRule("kind = 'latency', max = '20s', min_requests = 50"), series+"announce 1.1 by=ana\nadvance 12m\nexpect rollback 1.0")
+		requirePass(t, withRule("kind = 'latency', max = '20s', min_requests = 50"), series+"announce 1.1 by=ana\nadvance 12m\nexpect rollback 1.0")
 	}
 }
 
@@ -97,7 +94,7 @@ func TestALuckyWindowPassesNoVersionThatIsAboveTheLimit(t *testing.T) {
   http_requests_total{job="shop", version="1.1", code="500"} 0+0.25x50 12.5x11 12.5+0.25x140
 `
 	// The plan only asks, so the version is still live when the dip comes.
-	plan := strings.Replace(presetPlanTOML, `"6m"`, `"30m"`, 1) + edition +
+	plan := strings.Replace(presetPlanTOML, `"6m"`, `"30m"`, 1) +
 		"authority = [{ decide = 'ask' }]\nrule = [{ kind = 'error-rate', max = '2%', window = '5m' }]"
 	script := "test t\npassed 1.0\n" + series + "announce 1.1 by=ana\nadvance 33m\nexpect no message \"passed\"\nexpect no message \"No rule is breached\"\nexpect verdict error-rate breached"
 	if got := runOneTest(t, plan, script); !strings.HasPrefix(got, "passed") {
@@ -107,7 +104,7 @@ func TestALuckyWindowPassesNoVersionThatIsAboveTheLimit(t *testing.T) {
 
 func TestAnExceededLimitPagesOnceButHidesNoNewTrouble(t *testing.T) {
 	runInParallel(t, false)
-	plan := strings.Replace(presetPlanTOML, "reversible = true", "reversible = false", 1) + edition +
+	plan := strings.Replace(presetPlanTOML, "reversible = true", "reversible = false", 1) +
 		"authority = [{ decide = 'auto' }]\nrule = [{ kind = 'error-rate', max = '2%', window = '2m' }]"
 	fix := "test t\npassed 1.0\n" + loadRequests("1.0", 60, 60, 920, 80) + loadRequests("1.1", 0, 40, 940, 60) + "announce 1.1 by=ana\nadvance 40m\nexpect pages 1\n"
 	healed := strings.ReplaceAll(loadRequests("1.1", 0, 120, 999, 1), `instance="1.1"`, `instance="healed"`) + "advance 2h\n"

@@ -121,7 +121,7 @@ func TestOnlyTroubleThatFitsExcuses(t *testing.T) {
 func TestNoOutageExcusesAScan(t *testing.T) {
 	t.Parallel()
 	const (
-		rule = "merge_rules = true\n[[rule]]\nkind = 'security-scan'\nfindings = 'findings{tag=\"$version\"}'\n"
+		rule = "[[rule]]\nkind = 'security-scan'\nfindings = 'findings{tag=\"$version\"}'\n"
 		scan = "load 1m\n  findings{tag=\"1.1\", severity=\"critical\"} _x5 2x30\n"
 	)
 	outage := []ailment{fails("shop", 3, 99, 45), fails("cart", 3, 99, 45), fails("mail", 3, 99, 45)}

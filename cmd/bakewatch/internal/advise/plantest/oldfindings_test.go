@@ -12,7 +12,7 @@ func loadFindings(version string, count int) string {
 	return fmt.Sprintf("load 30s from -1m\n  findings{tag=%q, severity=\"High\"} %dx200\n", version, count)
 }
 
-func TestUnderTheEditionAScanAsksWhatTheReleaseAdded(t *testing.T) {
+func TestAScanAsksWhatTheReleaseAdded(t *testing.T) {
 	runInParallel(t, false)
 	requests := loadRequests("1.0", 60, 60, 300, 0) + loadRequests("1.1", 0, 20, 300, 0)
 	for _, c := range []struct{ scans, want string }{
@@ -22,7 +22,7 @@ func TestUnderTheEditionAScanAsksWhatTheReleaseAdded(t *testing.T) {
 		{loadFindings("1.1", 3), onlyAsks + "\nexpect message \"previous version has no scan\" to=team-chat"},
 		{loadFindings("1.0", 0), "announce 1.1\nadvance 7m\nexpect verdict security-scan no-data\nexpect no message \"passed\""},
 	} {
-		requirePass(t, withEditionRule(scanRule), requests+c.scans+c.want)
+		requirePass(t, withRule(scanRule), requests+c.scans+c.want)
 	}
 }
 
@@ -33,7 +33,7 @@ func TestReportedScanWithoutAnOldOneAsksAtMost(t *testing.T) {
 		"evidence 1.1 passed kind=security\n":            passesCalmly,
 		"evidence 1.1 failed kind=security high=CVE-1\n": onlyAsks,
 	} {
-		requirePass(t, withEditionRule("kind = 'security-scan'"), requests+evidence+want)
+		requirePass(t, withRule("kind = 'security-scan'"), requests+evidence+want)
 	}
 }
 
@@ -57,7 +57,7 @@ func TestFirstScannedVersionIsATargetDespiteItsFindings(t *testing.T) {
 	runInParallel(t, false)
 	script := "test t\n" + loadRequests("1.0", 60, 90, 300, 0) + loadFindings("1.0", 3) + "announce 1.0 by=ana\nadvance 30m\nexpect outcome left\n" +
 		loadFindings("1.1", 3) + loadRequests("1.1", 0, 20, 240, 60) + "announce 1.1 by=ana\nadvance 7m\nexpect rollback 1.0"
-	if got := runOneTest(t, presetPlanTOML+withEditionRule(scanRule), script); !strings.HasPrefix(got, "passed") {
+	if got := runOneTest(t, presetPlanTOML+withRule(scanRule), script); !strings.HasPrefix(got, "passed") {
 		t.Error(got)
 	}
 }

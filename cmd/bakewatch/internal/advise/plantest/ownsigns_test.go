@@ -99,8 +99,6 @@ func TestOwnSignsOnlyTellChat(t *testing.T) {
 		"a burst is far larger":          {series: hourlyBursts(2000), steps: namesSign("In the last 7h, nothing rose further than from 0 to 20 a minute.")},
 		"they are the kubelet's":         {series: sinceTenMinutes(`container_memory_failures_total{} 0x20 60+60x39`, `prober_probe_total{result="failed"} 0x20 60+60x39`), steps: namesNoSign},
 		"they are switched off":          {plan: "own_signs = false", series: failingWrites, steps: namesNoSign},
-		"new rules are silent":           {daemon: "new_rules = 'shadow'", series: failingWrites, steps: namesNoSign},
-		"new rules may notify":           {daemon: "new_rules = 'notify'", series: failingWrites, steps: namesSign("writes_total")},
 		"a mesh counts requests":         {plan: "preset = 'istio'", series: failingWrites, steps: "advance 6m\nexpect message \"writes_total\""},
 		"they are another environment's": {plan: "select.match = { job = '$service', env = 'eu' }", series: failingWrites, steps: "advance 6m\nexpect no message \"writes_total\""},
 		"no rule counts requests":        {plan: "preset = ''\nrule = [{ kind = 'query', expr = 'sum(up)', min = 1 }]", series: failingWrites, steps: namesSign("writes_total")},
@@ -149,7 +147,7 @@ func TestTheRuleOfAnOwnSignWorks(t *testing.T) {
 			if name := notes[0].OwnSigns[0].Rule[1]; !strings.Contains(name, rule) {
 				t.Errorf("got %s, want %s", name, rule)
 			}
-			plan := "merge_rules = true\n" + strings.Join(notes[0].OwnSigns[0].Rule, "\n")
+			plan := "" + strings.Join(notes[0].OwnSigns[0].Rule, "\n")
 			signStory{plan: plan, series: bad, steps: "advance 7m\nexpect message to=pager\nexpect no message \"a minute, up from\""}.run(t)
 			signStory{plan: plan, series: sinceTenMinutes(`writes_total{result="ok"} 0+100x60`), steps: passesUnpaged}.run(t)
 		})

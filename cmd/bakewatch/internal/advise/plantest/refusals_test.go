@@ -57,23 +57,22 @@ func scaling(factor float64, during minutes) func(*demand) {
 	}
 }
 
-func underEdition(script string, apps ...app) appStory {
-	return appStory{apps: apps, plan: ofEdition, script: script}
+func withDefaults(script string, apps ...app) appStory {
+	return appStory{apps: apps, script: script}
 }
 
 func TestRefusalsThatReplaceMostSuccessesGoBack(t *testing.T) {
 	all404 := shop(oneRoute, answering("404", 1, fromRelease))
 	runAppStories(t, testsize.Cases(map[string]appStory{
-		"all get 404":                    underEdition(soonGoesBack, all404),
-		"two thirds get 403":             underEdition(soonGoesBack, shop(fourRoutes, answering("403", 0.66, fromRelease))),
-		"three small routes of four":     underEdition("advance 9m\nexpect rollback 1.0", shop(fourRoutes, answering("400", 1, fromRelease, "/item", "/cart", "/pay"))),
-		"clients try three times":        underEdition(soonGoesBack, shop(fourRoutes, answering("403", 1, fromRelease), scaling(3, fromRelease))),
-		"a third has always got 401":     underEdition(soonGoesBack, shop(fourRoutes, answering("401", 0.33, always), answering("404", 0.67, fromRelease))),
-		"most have always got 404":       underEdition(soonGoesBack, shop(oneRoute, answering("404", 0.6, always), answering("400", 0.4, fromRelease))),
-		"gRPC says that nothing exists":  underEdition(soonGoesBack, shop(oneRoute, answering("not_found", 1, fromRelease))),
+		"all get 404":                    withDefaults(soonGoesBack, all404),
+		"two thirds get 403":             withDefaults(soonGoesBack, shop(fourRoutes, answering("403", 0.66, fromRelease))),
+		"three small routes of four":     withDefaults("advance 9m\nexpect rollback 1.0", shop(fourRoutes, answering("400", 1, fromRelease, "/item", "/cart", "/pay"))),
+		"clients try three times":        withDefaults(soonGoesBack, shop(fourRoutes, answering("403", 1, fromRelease), scaling(3, fromRelease))),
+		"a third has always got 401":     withDefaults(soonGoesBack, shop(fourRoutes, answering("401", 0.33, always), answering("404", 0.67, fromRelease))),
+		"most have always got 404":       withDefaults(soonGoesBack, shop(oneRoute, answering("404", 0.6, always), answering("400", 0.4, fromRelease))),
+		"gRPC says that nothing exists":  withDefaults(soonGoesBack, shop(oneRoute, answering("not_found", 1, fromRelease))),
 		"the key alone":                  {apps: []app{all404}, plan: "refusals_roll_back = true", script: soonGoesBack},
-		"not without the edition":        {apps: []app{all404}, script: onlyPages},
-		"not against the plan's own key": {apps: []app{all404}, plan: ofEdition + "refusals_roll_back = false", script: onlyPages},
+		"not against the plan's own key": {apps: []app{all404}, plan: "refusals_roll_back = false", script: onlyPages},
 	}))
 }
 
@@ -95,29 +94,29 @@ func TestOtherRefusalsRollNothingBack(t *testing.T) {
 		}
 	})
 	runAppStories(t, testsize.Cases(map[string]appStory{
-		"a login is added":             underEdition(onlyPages, shop(fourRoutes, answering("401", 1, fromRelease))),
-		"a login redirects":            underEdition(onlyPages, shop(fourRoutes, answering("302", 1, fromRelease))),
-		"a login beside some 403":      underEdition(onlyPages, shop(fourRoutes, answering("401", 0.6, fromRelease), answering("403", 0.4, fromRelease))),
-		"a cache fills in the warm-up": {apps: []app{shop(fourRoutes, fills)}, plan: ofEdition + "bake = '30m'", script: staysLive},
-		"a class may be a login":       underEdition(onlyPages, shop(oneRoute, answering("4xx", 1, fromRelease))),
-		"a login beside the usual 404": underEdition(onlyPages, shop(fourRoutes, answering("404", 0.55, always), answering("401", 0.45, fromRelease))),
-		"a limiter meets a surge":      underEdition(staysLive, shop(fourRoutes, scaling(4, fromRelease), answering("429", 0.9, fromRelease))),
-		"an open endpoint is closed":   underEdition(onlyPages, shop(fourRoutes, answering("403", 1, fromRelease, "/cart"))),
-		"half of the routes":           underEdition(onlyPages, shop(fourRoutes, answering("403", 1, fromRelease, "/cart", "/pay"))),
-		"a third is always refused":    underEdition(staysLive+"\nexpect no message to=pager", shop(fourRoutes, answering("404", 0.33, always))),
-		"one tenant asks badly":        underEdition(staysLive, shop(fourRoutes, answering("400", 0.35, fromRelease))),
-		"a scanner":                    underEdition(staysLive, shop(oneRoute, adding("404", 4, fromRelease))),
-		"a scanner while demand falls": underEdition(staysLive, shop(map[string]float64{"/list": 8, "/pay": 2, "other": 0}, scaling(0.4, fromRelease), scans)),
-		"a route has moved":            underEdition(staysLive, shop(twoRoutes, answering("404", 1, fromRelease, "/v1/list"), moves)),
-		"it began before":              underEdition(staysLive, shop(oneRoute, answering("403", 1, minutes{-7, appFuture}))),
-		"it begins late, and ends":     underEdition(staysLive, shop(oneRoute, answering("403", 1, minutes{6, 10}))),
-		"the event says traffic=less":  {apps: []app{shop(oneRoute, answering("404", 1, fromRelease))}, plan: ofEdition, labels: "label.traffic=less", script: onlyPages},
+		"a login is added":             withDefaults(onlyPages, shop(fourRoutes, answering("401", 1, fromRelease))),
+		"a login redirects":            withDefaults(onlyPages, shop(fourRoutes, answering("302", 1, fromRelease))),
+		"a login beside some 403":      withDefaults(onlyPages, shop(fourRoutes, answering("401", 0.6, fromRelease), answering("403", 0.4, fromRelease))),
+		"a cache fills in the warm-up": {apps: []app{shop(fourRoutes, fills)}, plan: "bake = '30m'", script: staysLive},
+		"a class may be a login":       withDefaults(onlyPages, shop(oneRoute, answering("4xx", 1, fromRelease))),
+		"a login beside the usual 404": withDefaults(onlyPages, shop(fourRoutes, answering("404", 0.55, always), answering("401", 0.45, fromRelease))),
+		"a limiter meets a surge":      withDefaults(staysLive, shop(fourRoutes, scaling(4, fromRelease), answering("429", 0.9, fromRelease))),
+		"an open endpoint is closed":   withDefaults(onlyPages, shop(fourRoutes, answering("403", 1, fromRelease, "/cart"))),
+		"half of the routes":           withDefaults(onlyPages, shop(fourRoutes, answering("403", 1, fromRelease, "/cart", "/pay"))),
+		"a third is always refused":    withDefaults(staysLive+"\nexpect no message to=pager", shop(fourRoutes, answering("404", 0.33, always))),
+		"one tenant asks badly":        withDefaults(staysLive, shop(fourRoutes, answering("400", 0.35, fromRelease))),
+		"a scanner":                    withDefaults(staysLive, shop(oneRoute, adding("404", 4, fromRelease))),
+		"a scanner while demand falls": withDefaults(staysLive, shop(map[string]float64{"/list": 8, "/pay": 2, "other": 0}, scaling(0.4, fromRelease), scans)),
+		"a route has moved":            withDefaults(staysLive, shop(twoRoutes, answering("404", 1, fromRelease, "/v1/list"), moves)),
+		"it began before":              withDefaults(staysLive, shop(oneRoute, answering("403", 1, minutes{-7, appFuture}))),
+		"it begins late, and ends":     withDefaults(staysLive, shop(oneRoute, answering("403", 1, minutes{6, 10}))),
+		"the event says traffic=less":  {apps: []app{shop(oneRoute, answering("404", 1, fromRelease))}, labels: "label.traffic=less", script: onlyPages},
 	}))
 }
 
 func TestRefusalsKeepToThePlansOtherKeys(t *testing.T) {
 	refusing := func(plan, script string) appStory {
-		return appStory{apps: []app{shop(oneRoute, answering("404", 1, fromRelease))}, plan: ofEdition + plan, script: script}
+		return appStory{apps: []app{shop(oneRoute, answering("404", 1, fromRelease))}, plan: plan, script: script}
 	}
 	mended := shop(oneRoute, answering("404", 1, minutes{0, 3}))
 	mended.restarts = append(mended.restarts, minutes{2.95, 3}, minutes{8.95, 9})
@@ -127,7 +126,7 @@ func TestRefusalsKeepToThePlansOtherKeys(t *testing.T) {
 		"a limit for errors":   refusing("[[rule]]\nkind = 'error-rate'\nmax = '2%'\nwindow = '5m'", soonGoesBack),
 		"a warning":            refusing("[[rule]]\nkind = 'work'\nseverity = 'warning'", staysLive),
 		"a longer for":         refusing("[[rule]]\nkind = 'work'\nfor = '6m'", "advance 5m\nexpect no rollback\nadvance 4m\nexpect rollback 1.0"),
-		"the release after it": underEdition("advance 9m\nexpect rollback 1.0\nannounce 1.2 by=eve service=shop\nadvance 14m\nexpect outcome passed", mended),
+		"the release after it": withDefaults("advance 9m\nexpect rollback 1.0\nannounce 1.2 by=eve service=shop\nadvance 14m\nexpect outcome passed", mended),
 	}))
 }
 
@@ -137,7 +136,7 @@ func TestACanaryThatRefusesGoesBack(t *testing.T) {
 load 15s
   http_requests_total{job="shop", version="1.1", instance="b", code="404"} 0+60x80
 `
-	timeline{plan: ofEdition, script: soonGoesBack}.run(t, series)
+	timeline{script: soonGoesBack}.run(t, series)
 }
 
 // Three processes answer at one address. Each refused requests only at its start, so their jumps look like new refusals.
@@ -148,7 +147,7 @@ load 15s
   http_requests_total{job="shop", version="1.1", instance="b", code="200"} _ 2 16 6 18 10 27 31 36 72 45 22 24 58 28 67 72 136 36 152 90 94 176 46 192 50 117 54 56 58 240 248 64 148 272 70 162 296 76 312 80
   http_requests_total{job="shop", version="1.1", instance="b", code="404"} _ 50 900 100 400 100 400 400 400 900 400 100 100 400 100 400 400 900 100 900 400 400 900 100 900 100 400 100 100 100 900 900 100 400 900 100 400 900 100 900 100
 `
-	timeline{plan: ofEdition, script: "advance 9m\nexpect no rollback"}.run(t, series)
+	timeline{script: "advance 9m\nexpect no rollback"}.run(t, series)
 }
 
 func TestARareRouteThatReturnsAfterARestartIsNoFallenCounter(t *testing.T) {
@@ -156,7 +155,7 @@ func TestARareRouteThatReturnsAfterARestartIsNoFallenCounter(t *testing.T) {
 	for seed := range uint64(2) {
 		a := shop(map[string]float64{"/": 3, "/orders": 2, "/rare": 0.02}, answering("500", 1, fromRelease, "/orders"))
 		a.scrape, a.seed = 5*time.Second, seed // a step then has the last samples of the old process, and the first of the new one
-		stories[fmt.Sprint("seed ", seed)] = underEdition("advance 4m\nexpect rollback 1.0\nexpect no message \"A counter fell\"", a)
+		stories[fmt.Sprint("seed ", seed)] = withDefaults("advance 4m\nexpect rollback 1.0\nexpect no message \"A counter fell\"", a)
 	}
 	runAppStories(t, stories)
 }
@@ -190,7 +189,7 @@ func TestRefusalsFromOutsideGoBackNoMoreOftenThanErrors(t *testing.T) {
 			if hasNeighbors {
 				apps = append(apps, neighbors(answering(code, share, during))...)
 			}
-			isBack[code] = findRollback(underEdition("advance 20m\nexpect message to=chat", apps...).readJournal(t)) > 0
+			isBack[code] = findRollback(withDefaults("advance 20m\nexpect message to=chat", apps...).readJournal(t)) > 0
 			if isBack[code] {
 				rollbacks[code]++
 			}

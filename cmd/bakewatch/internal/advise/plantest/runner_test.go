@@ -76,12 +76,8 @@ rollback = [{ use = "deployer", reversible = true }]
 )
 
 // runOneTest returns the status and the details.
-// runOneTest gives a plan that names no edition the first, instead of that of the shipped config file.
 func runOneTest(t *testing.T, plan, text string) string {
 	t.Helper()
-	if !strings.Contains(plan, "edition = ") {
-		plan = "edition = '2026'\n" + plan
-	}
 	folder := t.TempDir()
 	if err := os.WriteFile(filepath.Join(folder, "a.toml"), []byte(plan), 0o600); err != nil {
 		t.Fatal(err)

@@ -94,7 +94,7 @@ func TestOnlyARealTroubleOfThePredecessorCounts(t *testing.T) {
 		"a blip has ended":   {processes: then(failingBy(0.15).during(56.5, 58.5), slowerBy(5)), script: next + "advance 8m\nexpect rollback 1.1"},
 		"its fix doubles it": {processes: then(failingBy(0.2).during(20, never), failingBy(0.4)), script: fix + "advance 8m\nexpect rollback 1.1"},
 		"the plan allows it": {
-			processes: then(failingBy(0.02).during(20, never), slowerBy(5)), plan: "merge_rules = true\nrule = [{ kind = 'error-rate', worse_by = '+3pp' }]",
+			processes: then(failingBy(0.02).during(20, never), slowerBy(5)), plan: "rule = [{ kind = 'error-rate', worse_by = '+3pp' }]",
 			script: next + "advance 8m\nexpect rollback 1.1",
 		},
 	})

@@ -90,11 +90,11 @@ func TestQuestionsFollowTheirTrouble(t *testing.T) {
 }
 
 func TestFactorOfLatencyIsAboutDurations(t *testing.T) {
-	const twice = "merge_rules = true\nrule = [{ kind = 'latency', worse_by = '2x' }]"
+	const twice = "rule = [{ kind = 'latency', worse_by = '2x' }]"
 	slowsBy := func(factor float64) []process { return []process{original, runs("1.1", 0, never, slowerBy(factor))} }
 	runTimelines(t, map[string]timeline{
 		"within":      {slowsBy(1.7), twice, passesQuietly},
 		"beyond":      {slowsBy(2.5), twice, goesBack},
-		"the default": {slowsBy(1.7), "merge_rules = true\nrule = [{ kind = 'latency', worse_by = '1.25x' }]", goesBack},
+		"the default": {slowsBy(1.7), "rule = [{ kind = 'latency', worse_by = '1.25x' }]", goesBack},
 	})
 }

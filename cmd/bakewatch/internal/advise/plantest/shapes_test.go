@@ -14,7 +14,7 @@ import (
 func TestAPlanForInstancesPassesThoseThatRunAndPagesForOthers(t *testing.T) {
 	runInParallel(t, false)
 	plan := strings.NewReplacer(`preset = "prometheus-http"`, "select.match.job = 'shop'", `select.version = "version"`, "select.version = ''").Replace(presetPlanTOML) +
-		autoOrAsk + "merge_rules = true\nrule = [{ kind = 'instances', targets = 'up' }]"
+		autoOrAsk + "rule = [{ kind = 'instances', targets = 'up' }]"
 	for up, want := range map[string]string{
 		"1x20":  "expect outcome passed\nexpect message \"Requests weren't judged\"\nexpect no message to=team-chat",
 		"0x20":  "expect message \"No instance serves\" to=team-chat\nexpect rollback 1.0",

@@ -96,7 +96,7 @@ func TestAnAnnouncedVersionEndsNoWatchBeforeItAppears(t *testing.T) {
 
 func TestABadVersionWhoseJobFailedIsLiveIfItServes(t *testing.T) {
 	// The rule is breached from the 16th minute on, whichever version serves.
-	const asks = "authority = [{ decide = 'ask' }]\nmerge_rules = true\n[[rule]]\nkind = 'query'\nexpr = 'minute() > bool 15'\nmax = 0.5\n"
+	const asks = "authority = [{ decide = 'ask' }]\n[[rule]]\nkind = 'query'\nexpr = 'minute() > bool 15'\nmax = 0.5\n"
 	const fails = "advance 15m\nannounce 1.2 by=eve service=shop step=started\nadvance 1m\nannounce 1.2 service=shop step=failed\nadvance 25m\nexpect outcome left\n"
 	halfway := []process{runs("1.1", 0, never), runs("1.1", 0, 15), runs("1.2", 15, never)}
 	runTimelines(t, map[string]timeline{
@@ -144,7 +144,7 @@ func TestALabelThatChangesWasNoConstant(t *testing.T) {
 		"broken":                        {cart(-3, 2, "2.0", failingBy(0.3)), edition, announce + "advance 6m" + goesBack},
 		"broken, without the edition":   {cart(-3, 2, "2.0", failingBy(0.3)), "", announce + "advance 6m" + goesBack},
 		"broken, and much later":        {cart(-10, 9, "2.0", failingBy(0.3)), edition, announce + "advance 13m" + goesBack},
-		"above a written limit":         {cart(-3, 2, "2.0", failingBy(0.08)), edition + "merge_rules = true\n[[rule]]\nkind = 'error-rate'\nmax = '2%'\n", announce + "advance 8m" + goesBack},
+		"above a written limit":         {cart(-3, 2, "2.0", failingBy(0.08)), edition + "[[rule]]\nkind = 'error-rate'\nmax = '2%'\n", announce + "advance 8m" + goesBack},
 		"the restart follows the event": {cart(1, 5, "2.0", failingBy(0.3)), edition, announce + "advance 9m" + goesBack},
 		"in another spelling":           {cart(-3, 2, "v2.0", failingBy(0.3)), edition, announce + "advance 6m" + goesBack},
 		"under another name": {

@@ -15,10 +15,10 @@ import (
 func reportIncident(t *testing.T, a app, code string, share, from, timeToGoBack float64) (r *report.Release, bad float64, lasted time.Duration) {
 	t.Helper()
 	a.answer = answering(code, share, minutes{from, appFuture})
-	during := minutes{from, findRollback(underEdition("advance 12m\nexpect rollback 1.0", a).readJournal(t)) + timeToGoBack}
+	during := minutes{from, findRollback(withDefaults("advance 12m\nexpect rollback 1.0", a).readJournal(t)) + timeToGoBack}
 	a.answer = answering(code, share, during)
 	var history report.History
-	for _, e := range underEdition("advance 22m\nexpect outcome rolled-back", a).readJournal(t) {
+	for _, e := range withDefaults("advance 22m\nexpect outcome rolled-back", a).readJournal(t) {
 		history.AddEntry(e)
 	}
 	_, rises := a.load()
@@ -80,7 +80,7 @@ func TestAScannerIsNoPartOfAnIncident(t *testing.T) {
 			d.rate, d.codes["404"] = 4, 1
 		}
 	}))
-	for _, e := range underEdition("advance 22m\nexpect outcome rolled-back", scanned).readJournal(t) {
+	for _, e := range withDefaults("advance 22m\nexpect outcome rolled-back", scanned).readJournal(t) {
 		history.AddEntry(e)
 	}
 	r := history.ListLanes("shop")[0].NewestRelease()

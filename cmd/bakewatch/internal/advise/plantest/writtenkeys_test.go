@@ -15,7 +15,7 @@ func requirePass(t *testing.T, planLines, script string) {
 	}
 }
 
-func withRule(keys string) string { return autoOrAsk + "merge_rules = true\nrule = [{ " + keys + " }]" }
+func withRule(keys string) string { return autoOrAsk + "rule = [{ " + keys + " }]" }
 
 const (
 	passesCalmly = "announce 1.1 by=ana\nadvance 7m\nexpect outcome passed\nexpect no message to=team-chat"

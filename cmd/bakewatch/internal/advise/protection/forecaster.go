@@ -88,7 +88,6 @@ func (fc *Forecaster) Forecast(ctx context.Context, s Subject) watcher.Protectio
 	}
 	f.RollbackTarget, f.targetCondition = fc.findTarget(ctx, f, s, preview)
 	f.errorRules = fc.checkErrorRules(ctx, f)
-	f.Plan.Rules = f.listRules(func(spec rules.RuleSpec) bool { return !f.standsAside(spec) })
 	return f.describe()
 }
 

@@ -45,8 +45,6 @@ func (f facts) listSteps() []step {
 		return []step{{"shadow", "At the top of " + daemonFile + ", set", "shadow = false"}}
 	case f.isDerived() && f.Plan.TemplateName == "":
 		return []step{{"template", "Add a [template.standard] to " + daemonFile + ", and to its [workloads.NAME]", `template = "standard"`}}
-	case spec.IsAddedErrorRule():
-		return []step{{"merge_rules", "To let the preset's rules roll back, set at the top of " + f.place(""), "merge_rules = true"}}
 	case spec.EnforcementMode == rules.ModeShadow:
 		return []step{f.newModeStep(spec, rules.ModeNotify)}
 	}
@@ -134,8 +132,6 @@ func (f facts) newModeStep(spec rules.RuleSpec, mode rules.EnforcementMode) step
 	switch {
 	case cmp.Or(f.Switches.Own[key], f.Switches.Template[key]) == spec.EnforcementMode.String():
 		return step{"mode", fmt.Sprintf("In rule %q of %s, set", phrase.Rule(&f.Plan, spec.Name), f.place(key)), line}
-	case spec.Origin != "" && spec.WatchesLife() && f.Daemon.NewRulesMode != rules.ModeUnset && f.Daemon.NewRulesMode < mode:
-		return step{"new_rules", "At the top of " + daemonFile + ", set", fmt.Sprintf("new_rules = %q", mode)}
 	case f.isDerived() && f.Switches.Template["mode"] == mode.String():
 		return step{"annotation", "Correct the workload's annotation. To see which", "bakewatch check --explain"}
 	}

@@ -24,11 +24,6 @@ func (f facts) listRules(keep func(rules.RuleSpec) bool) []rules.RuleSpec {
 	return slices.DeleteFunc(slices.Clone(f.Plan.Rules), func(spec rules.RuleSpec) bool { return !keep(spec) })
 }
 
-// standsAside reports whether the plan never asked for the rule, and the service lacks its series. That is no mistake to mend.
-func (f facts) standsAside(spec rules.RuleSpec) bool {
-	return spec.IsAddedErrorRule() && f.errorRules[spec.Name].obstacle != ""
-}
-
 // listWitnesses returns the rules that a total failure would breach. Unless they count failed requests, that isn't sure.
 func (f facts) listWitnesses() (specs []rules.RuleSpec, isSure bool) {
 	specs = f.listRules(func(spec rules.RuleSpec) bool { return countsErrors(spec) && f.errorRules[spec.Name].obstacle == "" })

@@ -43,7 +43,7 @@ func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m read
 }
 
 func isAboutService(spec rules.RuleSpec) bool {
-	return !spec.WatchesLife() && !spec.IsSideRule() && !spec.IsAddedErrorRule() && !slices.Contains(kindsAboutNewVersion, spec.Kind)
+	return !spec.WatchesLife() && !spec.IsSideRule() && !slices.Contains(kindsAboutNewVersion, spec.Kind)
 }
 
 // allRevisions asks for the workload's pods where a rule asks for a version's.

@@ -5,15 +5,10 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-
-	"github.com/bakewatch/bakewatch/internal/planorigin"
 )
 
 // PasswordVariable is where a new daemon's file expects the password of its Prometheus.
 const PasswordVariable = "PROMETHEUS_PASSWORD"
-
-// editionSetting is in every new file.
-var editionSetting = setting{"edition", quoteTOML(planorigin.LatestEdition), "the year of the defaults"}
 
 // PrometheusAddress is a URL with its credentials taken out.
 type PrometheusAddress struct{ URL, Username, Password string }
@@ -42,7 +37,7 @@ func RenderDaemonFile(a PrometheusAddress) string {
 	}
 	return "#:schema ./" + daemonSchemaFile + "\n" +
 		"# From bakewatch init. Messages go to the daemon's log until you add a [channel.NAME] and [notify].\n" +
-		formatSettings([]setting{editionSetting, {key: "plans", value: `["plans/**/*.toml"]`}}) + "\n" +
+		formatSettings([]setting{{key: "plans", value: `["plans/**/*.toml"]`}}) + "\n" +
 		"[prometheus.main]\n" + formatSettings(settings) + `
 # To roll back, uncomment this. The command must deploy version $BAKEWATCH_TO of $BAKEWATCH_SERVICE in $BAKEWATCH_ENVIRONMENT.
 # If your metrics have no version label, add live = ["./live.sh"], a command that prints the running version.

@@ -122,16 +122,12 @@ func (p existingPlan) takesFromPreset(kind string) bool {
 	return spec.Origin == rules.OriginPreset
 }
 
-// describePlaceOfRule says where a rule's keys go, so that no other rule is lost.
+// describePlaceOfRule says where a rule's keys go.
 func (p existingPlan) describePlaceOfRule(kind string) string {
 	if !p.takesFromPreset(kind) {
 		return "in the " + kind + " rule"
 	}
-	place := "in a new [[rule]] with kind = " + quoteTOML(kind)
-	if !p.MergesRules {
-		place += ", and merge_rules = true at the top"
-	}
-	return place
+	return "in a new [[rule]] with kind = " + quoteTOML(kind)
 }
 
 func (p existingPlan) selects(c *survey.Candidate) bool {

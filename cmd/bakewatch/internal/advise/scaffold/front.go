@@ -52,7 +52,7 @@ func (f Folder) loadRulesOf(front *survey.Candidate) ([]rules.RuleSpec, error) {
 	if front.HasPreset() {
 		source = setting{key: "preset", value: quoteTOML(front.Preset.Name)}
 	}
-	settings := []setting{{key: "service", value: `"proxy"`}, {key: "owner", value: `"init"`}, editionSetting, source}
+	settings := []setting{{key: "service", value: `"proxy"`}, {key: "owner", value: `"init"`}, source}
 	path := filepath.Join(folder, "proxy.toml")
 	if err := CreateFile(path, formatSettings(settings)+renderRules(front)); err != nil {
 		return nil, err

@@ -29,7 +29,7 @@ func (f Folder) renderPlan(service survey.Service, ownRules, frontRules string) 
 	if c.Owner == "" {
 		settings[1].comment = "name the team"
 	}
-	settings = append(settings, editionSetting, setting{"environments", formatList([]string{f.chooseEnvironment(service)}), "where these series come from"})
+	settings = append(settings, setting{"environments", formatList([]string{f.chooseEnvironment(service)}), "where these series come from"})
 	if c.HasPreset() {
 		settings = append(settings, setting{"preset", quoteTOML(c.Preset.Name), describeTraffic(c)})
 	} else if c.Proxy != "" {

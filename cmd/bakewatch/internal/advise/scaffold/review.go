@@ -1,7 +1,6 @@
 package scaffold
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"reflect"
@@ -98,9 +97,7 @@ func proposeChanges(p existingPlan, candidates []*survey.Candidate) (changes []s
 		propose("set %s %s: %s can't match", rules.JoinAnd(newErrorRateSettings(c)), p.describePlaceOfRule(errorRateKind), p.errorRate.ErrorsSelector)
 	}
 	switch histogram := p.latency.HistogramSelector; {
-	case histogram == "" && p.MergesRules: // the team has switched it off
-	case histogram == "" && c.HasHistogram:
-		propose("add a [[rule]] with kind = %q and histogram = %s", latencyKind, quoteTOML(cmp.Or(c.Guess.Histogram, c.Preset.HistogramSelector)))
+	case histogram == "": // the team has switched it off
 	case p.takesFromPreset(latencyKind) && !c.HasUnversionedHistogram:
 	case histogram != "" && histogram == c.Preset.HistogramSelector && !c.HasHistogram && p.latency.MaxLatencyAtQuantile.IsZero():
 		propose("set enabled = false %s: %s has no durations for these series", p.describePlaceOfRule(latencyKind), histogram)

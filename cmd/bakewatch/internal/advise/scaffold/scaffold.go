@@ -14,7 +14,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Folder is a daemon's file with its plans.
@@ -100,9 +99,6 @@ func (f Folder) createPlan(service survey.Service) Result {
 		return newSkippedResult(service.Name, fmt.Errorf(`no glob in %s would load %s; add "plans/*.toml" to plans`, f.Daemon.FilePath, fileName))
 	}
 	best := service.Candidates[0]
-	if best.Guess.Histogram != "" && best.HasOnlyMean && f.Daemon.NewRulesMode == rules.ModeShadow { // the rule could judge nothing
-		best.Guess.Histogram, best.HasOnlyMean = "", false
-	}
 	frontRules, err := f.renderFrontRules(service)
 	if err != nil {
 		return newSkippedResult(service.Name, err)

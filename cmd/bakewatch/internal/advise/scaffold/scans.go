@@ -36,10 +36,5 @@ func adviseScan(p rules.Plan, scans survey.Scans) []string {
 	if hasRule || len(scans.Repositories) != 1 {
 		return nil
 	}
-	first := ""
-	if !p.MergesRules {
-		first = "set merge_rules = true at the top, and "
-	}
-	settings := []setting{newFindingsSetting(scans), {key: "new_only", value: "true"}} // the plan may have no edition
-	return []string{fmt.Sprintf("trivy-operator scans its image. To judge that, %sadd a [[rule]] with kind = %q, %s", first, scanKind, rules.JoinAnd(settings))}
+	return []string{fmt.Sprintf("trivy-operator scans its image. To judge that, add a [[rule]] with kind = %q and %s", scanKind, newFindingsSetting(scans))}
 }

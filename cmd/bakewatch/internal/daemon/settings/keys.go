@@ -23,7 +23,7 @@ func keyOf(s clients.Section) key { return key{string(s.Kind), s.Name} }
 // reloadedKeys apply at a reload, with all below them. Every other key keeps the value that it had at the start, and
 // is named as needing a restart. Only those may be read from Current.AtStart.
 var reloadedKeys = strings.Fields(`
-	edition plans shadow new_rules waive_extra_vote environments bots arm_groups defaults notify trust budget group person schedule calendar
+	plans shadow waive_extra_vote environments bots arm_groups defaults notify trust budget group person schedule calendar
 	policy assign reserve events channel executor preset template team workloads logs http.guard_ready prometheus.*.settle`)
 
 func (k key) isReloaded() bool {

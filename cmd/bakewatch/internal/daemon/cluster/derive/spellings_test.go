@@ -11,7 +11,7 @@ import (
 func deriveWithAnnotation(t *testing.T, maySet, annotation string) rules.Plan {
 	t.Helper()
 	text := withPrometheus + `
-template.named = { merge_rules = true, rule = [{ name = "slow", kind = "latency", max = "9s" }] }
+template.named = { rule = [{ name = "slow", kind = "latency", max = "9s" }] }
 workloads.all = { template = "named", may_set = [` + maySet + "] }"
 	d, problems := configs.ParseDaemonConfig("bakewatch.toml", []byte(text), catalog)
 	if d == nil {
