@@ -126,7 +126,7 @@ test-race-core: ## The same for the daemon, its loop, NATS and queries
 	$(TEST_RACE) -skip '$(RACY_BULK)' $(RACY_CORE)
 
 test-released: ## Run the plan tests of the last release; make test checks the stores and names
-	tools/require-tests 'TestReleasedPlanTestsKeepTheirResults TestOnlyTheHistorySaysWhatServed' $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest ./cmd/bakewatch/internal/repotest
+	tools/require-tests 'TestReleasedPlanTestsKeepTheirResults TestOnlyTheReadersOfOldEntriesUseTheirFields' $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest ./cmd/bakewatch/internal/repotest
 
 test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell a few stories, and try the proof of each guard
 	tools/require-tests 'TestScorecardIsAsRecorded TestRetellingsEndAsThePlainTelling' $(GO_LONG) ./cmd/benchmark/internal/draw

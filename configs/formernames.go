@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -25,6 +26,7 @@ func renamePlanKeys(plan strict.Table) {
 		plan.VisitTables(key.table, func(t strict.Table) { t.RenameKey(key.former, key.current) })
 	}
 	plan.VisitTables("rule", renameThroughputKind)
+	plan.VisitTables("ready", noteFormerGroupNames)
 }
 
 func renameDaemonKeys(root strict.Table) {
@@ -71,6 +73,17 @@ func renameThroughputKind(rule strict.Table) {
 	rule.Values()["kind"] = rules.KindWork
 	if rule.StringOrEmpty("name") == phrase.Throughput {
 		rule.Values()["name"] = rules.KindWork
+	}
+}
+
+func noteFormerGroupNames(ready strict.Table) {
+	for _, key := range []string{"block", "warn"} {
+		names, _ := ready.Values()[key].([]any)
+		for i, name := range names {
+			if current := currentGroupNames[fmt.Sprint(name)]; current != "" {
+				ready.AddNote(fmt.Sprint(key, ".", i), fmt.Sprint(name, " is now called ", current), "write that name")
+			}
+		}
 	}
 }
 

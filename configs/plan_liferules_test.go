@@ -15,20 +15,18 @@ func withoutLifeRules(p rules.Plan) []rules.RuleSpec {
 
 func TestPlansGetLifeRulesAfterTheirOwn(t *testing.T) {
 	const enforced = presetPlanTOML + "mode = 'enforce'\n"
-	for name, c := range map[string]struct{ daemon, plan, want string }{
-		"no rules":           {"", enforced, "error-rate:enforce:preset latency:enforce:preset instances:enforce:preset work:enforce:preset resources:enforce:preset"},
-		"held at notify":     {"new_rules = 'notify'\n", enforced, "error-rate:enforce:preset latency:enforce:preset instances:notify:preset work:notify:preset resources:notify:preset"},
-		"listed is not held": {"new_rules = 'notify'\n", enforced + "rule = [{ kind = 'work' }]", "work:enforce: instances:notify:added resources:notify:added error-rate:notify:added"},
-		"turned off":         {"", enforced + "implicit_rules = false\nrule = [{ kind = 'latency' }]", "latency:enforce:"},
-		"only a shadow rule": {"", enforced + "rule = [{ kind = 'error-rate', mode = 'shadow' }]", "error-rate:shadow: instances:shadow:added work:shadow:added resources:shadow:added"},
-		"the name is taken":  {"", enforced + "rule = [{ kind = 'up', name = 'work' }]", "work:enforce: instances:enforce:added default-work:enforce:added resources:enforce:added error-rate:enforce:added"},
-		"alerts in one line": {"", enforced + "implicit_rules = false\nalerts = ['A']", "error-rate:enforce:preset latency:enforce:preset alerts:enforce:"},
-		"no requests":        {"", planHeaderTOML + "rule = [{ kind = 'up' }]", "up:notify:"},
-		"a queue's exporter": {"", planHeaderTOML + "preset = 'celery'", "error-rate:notify:preset latency:notify:preset work:notify:preset retries:notify:exceptions"},
+	for name, c := range map[string]struct{ plan, want string }{
+		"no rules":           {enforced, "error-rate:enforce:preset latency:enforce:preset instances:enforce:preset work:enforce:preset resources:enforce:preset"},
+		"turned off":         {enforced + "implicit_rules = false\nrule = [{ kind = 'latency' }]", "latency:enforce:"},
+		"only a shadow rule": {enforced + "rule = [{ kind = 'error-rate', mode = 'shadow' }]", "error-rate:shadow: instances:shadow:added work:shadow:added resources:shadow:added"},
+		"the name is taken":  {enforced + "rule = [{ kind = 'up', name = 'work' }]", "work:enforce: instances:enforce:added default-work:enforce:added resources:enforce:added error-rate:enforce:added"},
+		"alerts in one line": {enforced + "implicit_rules = false\nalerts = ['A']", "error-rate:enforce:preset latency:enforce:preset alerts:enforce:"},
+		"no requests":        {planHeaderTOML + "rule = [{ kind = 'up' }]", "up:notify:"},
+		"a queue's exporter": {planHeaderTOML + "preset = 'celery'", "error-rate:notify:preset latency:notify:preset work:notify:preset retries:notify:exceptions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, r := range loadOnePlan(t, c.daemon+minimalDaemonTOML, c.plan+"\n").Rules {
+			for _, r := range loadOnePlan(t, minimalDaemonTOML, c.plan+"\n").Rules {
 				got = append(got, fmt.Sprintf("%s:%s:%s", r.Name, r.EnforcementMode, r.Origin))
 			}
 			if strings.Join(got, " ") != c.want {

@@ -13,9 +13,8 @@ func TestPlansOfAFollowedClusterJudgePods(t *testing.T) {
 	const server, preset = "prometheus.main.url = 'http://127.0.0.1:9'\n", "preset = 'prometheus-http'"
 	for _, c := range []struct{ daemon, plan, want string }{
 		{"", "", "<enforce preset>"},
-		{"new_rules = 'shadow'", "", "<notify preset>"},
-		{server + "new_rules = 'shadow'", preset, "<shadow preset>"},
-		{server, preset + "\nrule = [{ kind = 'latency', mode = 'notify' }]", "<notify added>"},
+		{server, preset, "<enforce preset>"},
+		{server, preset + "\nrule = [{ kind = 'latency', mode = 'notify' }]", "<enforce preset>"},
 		{server + "events.a.services = ['cart']", preset, "< >"},
 		{"", "implicit_rules = false", "needs at least one [[rule]]"},
 		{"", preset, "needs a Prometheus server"},

@@ -114,7 +114,7 @@ func TestExplainSaysWhereEachValueComesFrom(t *testing.T) {
 		t.Fatal(problems)
 	}
 	const want = `Its values come from:
-    plans/pay/a.toml: merge_rules, owner, rule.latency.kind, rule.latency.max, service
+    plans/pay/a.toml: owner, rule.latency.kind, rule.latency.max, service
     [team.payments]: extends, mode, notify.chat
     [template.standard]: authority, preset, rollback, select.version
     [defaults]: bake

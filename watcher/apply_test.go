@@ -76,7 +76,7 @@ func TestUnknownEntrySuspendsLaneAndInvalidOneDamagesIt(t *testing.T) {
 				t.Error("a suspended lane has a pending rollback")
 			}
 			closed := watcher.Entry{Lane: watchertest.CheckoutLaneID, Kind: watcher.EntryWatchClosed, Seq: 100, Ledger: &watcher.Ledger{LiveVersion: "7"}}
-			if l.Lane = l.WithEntryApplied(closed); l.SuspendedReason != "" || l.Ledger.LiveVersion != "7" {
+			if l.Lane = l.WithEntryApplied(closed); l.SuspendedReason != "" || l.Ledger.History().Expected().Version != "7" {
 				t.Errorf("after another replica closed the watch: %q, %+v", l.SuspendedReason, l.Ledger)
 			}
 		})

@@ -51,7 +51,7 @@ func TestCommitOfARollbackIsNoDeployment(t *testing.T) {
 		"revert", l.announceFinished("77aa0e8"), "step",
 		"recovery", l.submitVerdicts(rules.VerdictHealthy), "verified rolled-back",
 		"again", l.announceFinished("77aa0e8"), "",
-		"live", l.Ledger.LiveVersion, "1.3.0")
+		"live", l.Ledger.History().Expected().Version, "1.3.0")
 }
 
 func TestSidecarDoesNotConfirmADiscovery(t *testing.T) {

@@ -99,7 +99,7 @@ type LaneView struct {
 	Lane                     rules.LaneID      `json:"lane"`
 	Owner                    string            `json:"owner,omitempty"` // of its plan; empty: it has none
 	LiveVersion              string            `json:"live,omitempty"`
-	IsLiveVersionUnwatched   bool              `json:"unwatched,omitempty"`   // see Ledger.IsLiveVersionUnwatched
+	IsLiveVersionUnwatched   bool              `json:"unwatched,omitempty"`   // it had no plan, or a failed rollback left it unclear what is live
 	IsLiveVersionUnannounced bool              `json:"unannounced,omitempty"` // it was discovered
 	QuarantinedVersions      []string          `json:"quarantined,omitempty"`
 	OpenWatch                *WatchView        `json:"watch,omitempty"`

@@ -77,7 +77,7 @@ func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
 	return e
 }
 
-// planWithDiscoveryLimit makes the limit a policy, so that older versions of Bakewatch obey it too.
+// planWithDiscoveryLimit makes the limit a policy, which the journal stores with the watch.
 func planWithDiscoveryLimit(plan rules.Plan, lane rules.LaneID) *rules.Plan {
 	plan.PowerLimitPolicies = append(slices.Clip(plan.PowerLimitPolicies),
 		rules.PowerLimitPolicy{Name: rules.UnannouncedPolicyName, Environments: []string{lane.Environment}, MaxPower: rules.PowerAsk})

@@ -36,7 +36,7 @@ func TestEarlyPassMakesNoTarget(t *testing.T) {
 			if got, want := passed.OpenWatch.RollbackTarget, plain.OpenWatch.RollbackTarget; got != want {
 				t.Errorf("target %+v, but %+v without the pass", got, want)
 			}
-			if got, want := passed.Ledger.HealthyVersions, plain.Ledger.HealthyVersions; !slices.Equal(got, want) {
+			if got, want := passed.Ledger.History().List("healthy"), plain.Ledger.History().List("healthy"); !slices.Equal(got, want) {
 				t.Errorf("healthy versions %v, but %v without the pass", got, want)
 			}
 		})

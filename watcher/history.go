@@ -23,6 +23,31 @@ func (l Ledger) LastKnownLiveVersion() string {
 	return cmp.Or(l.History().Disputed().Version, l.expectedVersion())
 }
 
+// Mismatch is zero unless the executor or a label names another version than the expected one.
+func (l Ledger) Mismatch() LiveVersionMismatch { return toMismatch(l.History().Disputed()) }
+
+// NewLedgerAfterPass is for simulations, in which a version is live and has passed without a watch.
+func NewLedgerAfterPass(version string) Ledger {
+	if version == "" {
+		return Ledger{}
+	}
+	rows := history.Rows{{Version: version, Role: history.Remembered, Marks: []history.Mark{history.Healthy}}}
+	return Ledger{Rows: rows.With(history.Row{Version: version, KnownBy: history.Event})}
+}
+
+// withHistory also gives the past watches their records.
+func (l Ledger) withHistory(rows history.Rows) Ledger {
+	l.Rows = rows
+	l.formerVersions = formerVersions{}
+	l.PastWatches = slices.Clone(l.PastWatches)
+	for i, p := range l.PastWatches {
+		if row := rows.OfWatch(p.WatchSeq, p.Version); row.Watch != 0 {
+			l.PastWatches[i].Record = row.Record
+		}
+	}
+	return l
+}
+
 func (l Ledger) isHealthy(version string) bool { return l.History().IsHealthy(version) }
 
 func (l Ledger) withMark(m history.Mark, version string) Ledger {

@@ -40,8 +40,8 @@ func TestConfirmedOrderOnlyEverDoesWhatItNamesAndOnlyOnce(t *testing.T) {
 					deployment = e.Seq
 				case e.Kind == watcher.EntryWatchOpened:
 					orderedIn, live, target = e.Seq, order.Version, order.Target
-					if live != l.Ledger.LiveVersion || e.IsRollbackDeployment || in.ActiveSafetyGuards.DisarmedReason != "" || lastTriedDeployment == deployment {
-						t.Fatalf("%+v reopened a watch while %s is live, with %+v; tried before: %t", order, l.Ledger.LiveVersion, in.ActiveSafetyGuards, lastTriedDeployment == deployment)
+					if live != l.Ledger.History().Expected().Version || e.IsRollbackDeployment || in.ActiveSafetyGuards.DisarmedReason != "" || lastTriedDeployment == deployment {
+						t.Fatalf("%+v reopened a watch while %s is live, with %+v; tried before: %t", order, l.Ledger.History().Expected().Version, in.ActiveSafetyGuards, lastTriedDeployment == deployment)
 					}
 				case e.Kind == watcher.EntryRollbackIntended:
 					lastTriedDeployment = deployment

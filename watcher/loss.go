@@ -17,6 +17,8 @@ const (
 	NoteTopicStoreDamaged  NoteTopic = "store-damaged"  // in the budget's lane
 	NoteTopicLaneRestored  NoteTopic = "lane-restored"  // it lacks whatever came after the backup
 	NoteTopicStoreRestored NoteTopic = "store-restored" // in the budget's lane
+	// NoteTopicDefaultsChanged is in the budget's lane too, after the first start on an older store.
+	NoteTopicDefaultsChanged NoteTopic = "defaults-changed"
 )
 
 // Summary returns a note that can stand in for all entries of the lane. An open watch ends in it.

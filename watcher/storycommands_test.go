@@ -218,7 +218,7 @@ func (s *storyStep) lastWatch() watcher.PastWatch {
 
 var storyViews = map[string]func(*storyStep) string{
 	"ledger": func(s *storyStep) string {
-		return fmt.Sprintf("live=%s quarantined=%v", s.Ledger.LiveVersion, s.Ledger.QuarantinedVersions)
+		return fmt.Sprintf("live=%s quarantined=%v", s.Ledger.History().Expected().Version, s.Ledger.QuarantinedVersions)
 	},
 	"call": func(s *storyStep) string {
 		return fmt.Sprint(s.CheckRollbackMayBeCalled(s.OpenWatch.RollbackIntent.IdempotencyKey))

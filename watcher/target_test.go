@@ -139,14 +139,3 @@ func TestLaneOfAnOlderJournalGoesBackToWhatPeopleKept(t *testing.T) {
 	l.advanceClock(time.Hour).submitVerdicts(rules.VerdictHealthy)
 	assertEntryLabelsOfSteps(t, "a late rollback", l.LastWatched().RollbackTarget.Version, "2")
 }
-
-func TestHeldBackFindingStopsNoPassButItsHarmCounts(t *testing.T) {
-	t.Parallel()
-	l := newLaneHarness(t, watchertest.NewPlan()).deployAndPass("1")
-	l.redeploy("2", rules.DeploymentFinished)
-	held := breachedEvaluation
-	held.MaxPower, held.IsHeldBack = rules.PowerNotify, true
-	assertEntryLabelsOfSteps(t, "the end of the bake", l.advanceClock(30*time.Minute).submitEvaluations(held), "ruled passed")
-	l.redeploy("3", rules.DeploymentFinished)
-	assertEntryLabelsOfSteps(t, "the next target", l.OpenWatch.RollbackTarget.Version, "1")
-}

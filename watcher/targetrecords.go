@@ -8,7 +8,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
-	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
@@ -163,46 +162,6 @@ func (l Lane) ledgerAfterReplacement(in LaneInput, newer successor, reason strin
 	ledger := l.Ledger.withPastWatch(w.toPastWatch(in.Now, w.outcomeIfSupersededNow(), reason))
 	ledger = withoutOvertakenEvents(ledger, w, newer)
 	return recordEndedWatch(l, ledger, in, newer).withoutTargetFixedBy(newer.Deployment)
-}
-
-// withOldWatchesRecorded gives a record to the watches that an older Bakewatch ended without one. The fold never calls it,
-// so that old entries keep their meaning.
-func (l Ledger) withOldWatchesRecorded() Ledger {
-	for _, p := range slices.Backward(l.PastWatches) {
-		isWithoutWord := l.History().OfWatch(p.WatchSeq, p.Version).Record == nil && !l.isHealthy(p.Version)
-		if isWithoutWord && p.Outcome == OutcomePassed {
-			break // the lane has forgotten this time, as after damage
-		}
-		if guessed := guessRecord(p); isWithoutWord && guessed != nil {
-			l = l.withRecordOfWatch(p, guessed)
-		}
-	}
-	return l
-}
-
-func (l Ledger) withRecordOfWatch(p PastWatch, r *target.Record) Ledger {
-	isOfWatch := func(row history.Row) bool { return row.Watch == p.WatchSeq && row.Version == p.Version }
-	return l.withHistory(l.History().WithRecord(isOfWatch, r))
-}
-
-// guessRecord returns nil unless the watch ran to its end. Of others, it is unknown whether their rollout finished.
-func guessRecord(p PastWatch) *target.Record {
-	hasRunToEnd := slices.Contains([]WatchOutcome{OutcomeKeptByVotes, OutcomeBreachedButLeftLive, OutcomeUndecided}, p.Outcome)
-	if !hasRunToEnd || p.FallbackExecutorName != "" || p.DidNotServe && p.BreachedRuleName == "" {
-		return nil
-	}
-	r := target.Record{DeployedAt: p.OpenedAt, At: p.ClosedAt, IsGuess: true}
-	symptom := target.FirstSentence(p.Reason)
-	switch {
-	case p.Outcome == OutcomeKeptByVotes:
-		r.IsKept, r.IsExcused = true, true
-	case p.BreachedRuleName == "", phrase.IsAboutEndedTrouble(symptom):
-		r.Doubt = symptom
-		r.WasBrief = p.ClosedAt.Sub(p.OpenedAt) < target.TimeToShow // damage may have ended the watch
-	default:
-		r.Harm, r.Rule = symptom, p.BreachedRuleName
-	}
-	return &r
 }
 
 // findRowToRecord returns the row that speaks for the version, or else the last in which it served.

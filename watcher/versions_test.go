@@ -70,8 +70,8 @@ func TestWatchFindsItsVersionAmongEventsAndLabels(t *testing.T) {
 		}
 		l.advanceClock(time.Minute).showNewLabels(strings.Fields(test.labels)...)
 		d := l.OpenWatch.CurrentlyJudgedDeployment()
-		if l.Ledger.LiveVersion != test.wantName || l.OpenWatch.Deployment.Version != test.wantName || d.Version != test.wantLabel || d.PreviousVersion != test.wantPrevious {
-			t.Errorf("%+v: watches %s as %s after %s", test, l.Ledger.LiveVersion, d.Version, d.PreviousVersion)
+		if l.Ledger.History().Expected().Version != test.wantName || l.OpenWatch.Deployment.Version != test.wantName || d.Version != test.wantLabel || d.PreviousVersion != test.wantPrevious {
+			t.Errorf("%+v: watches %s as %s after %s", test, l.Ledger.History().Expected().Version, d.Version, d.PreviousVersion)
 		}
 	}
 }

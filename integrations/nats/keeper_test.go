@@ -191,7 +191,7 @@ func TestQuietServiceOutlastsItsEntries(t *testing.T) {
 	s.must(err)
 	s.stop()
 	s.start()
-	if l := s.lanes[laneOf("shop")].Ledger; l.LiveVersion != "3-migration" || l.RollbackFloorVersion != "3-migration" || !slices.Equal(l.QuarantinedVersions, []string{"2-bad"}) {
+	if l := s.lanes[laneOf("shop")].Ledger; l.History().Expected().Version != "3-migration" || l.RollbackFloorVersion != "3-migration" || !slices.Equal(l.QuarantinedVersions, []string{"2-bad"}) {
 		t.Errorf("after a restart: %+v", l)
 	}
 	if target, pages := s.deployBad("search", "4-bad"), s.deliver(); target != "1" || pages != "" || len(s.verify()) > 0 {
@@ -268,14 +268,14 @@ func TestRestartNeverShortensRetention(t *testing.T) {
 func TestStoreOfNewerFormatIsRefused(t *testing.T) {
 	s := newKeptStore(t)
 	s.start()
-	if mark, err := os.ReadFile(filepath.Join(s.dir, "format")); string(mark) != "1\n" {
+	if mark, err := os.ReadFile(filepath.Join(s.dir, "format")); string(mark) != "2\n" {
 		t.Errorf("the mark is %q, %v", mark, err)
 	}
-	_, err := s.conn.JetStream().Publish(t.Context(), "bakewatch.fact.store.format", []byte("2"))
+	_, err := s.conn.JetStream().Publish(t.Context(), "bakewatch.fact.store.format", []byte("3"))
 	s.must(err)
 	s.stop()
-	s.must(os.WriteFile(filepath.Join(s.dir, "format"), []byte("3\n"), 0o600))
-	for _, format := range []string{"3", "2"} {
+	s.must(os.WriteFile(filepath.Join(s.dir, "format"), []byte("4\n"), 0o600))
+	for _, format := range []string{"4", "3"} {
 		if err := s.open(); err == nil || !strings.Contains(err.Error(), "newer version of Bakewatch: it has format "+format) {
 			t.Errorf("external: %t: %v", s.isExternal, err)
 		}

@@ -6,8 +6,6 @@ package disarm
 import (
 	"strings"
 	"time"
-
-	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
 // AllKey is that of the order for all services. The key of a service's order is its name.
@@ -55,14 +53,4 @@ func (o Order) String() string {
 		details += ", until " + o.ExpiresAt.Format(timeLayout)
 	}
 	return strings.TrimSpace(o.Reason + " (" + details + ")")
-}
-
-// ParseOrder undoes String, because journals up to 0.5.0 have only that text. In doubt, the order never expires.
-func ParseOrder(text string, at time.Time) Order {
-	reason, by, untilText := phrase.SplitDisarm(text)
-	order := Order{Reason: reason, DisarmedBy: by, DisarmedAt: at}
-	if until, err := time.Parse(timeLayout, untilText); err == nil {
-		order.ExpiresAt = until.Add(time.Minute - 1) // the text has no seconds
-	}
-	return order
 }

@@ -10,27 +10,10 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-// Only this file may search Bakewatch's own sentences, and no decision about a new entry may rest on it: give such a fact a field.
+// Only this file, and a stored.go for old entries, may search Bakewatch's own sentences. No decision about a new entry may rest
+// on that: give such a fact a field.
 //
-// The first searches are for what old journals and daemons say. Those words never change.
-
-// FindWithheld returns what shadow mode has kept Bakewatch from doing, or "". Since 0.6.0, the entry has a field for it.
-func FindWithheld(text string) string {
-	if at := strings.LastIndex(text, "Under enforce, Bakewatch would have "); at >= 0 {
-		return text[at:]
-	}
-	return ""
-}
-
-// FindPodSymptom returns what follows "2 of 3 pods". Since 0.6.0, the evaluation has a field for it.
-func FindPodSymptom(reason string) string {
-	sentence, _, _ := strings.Cut(reason, ".")
-	_, rest, _ := strings.Cut(sentence, " pod")
-	return strings.TrimSpace(strings.TrimPrefix(rest, "s"))
-}
-
-// IsAboutEndedTrouble is for the reason of a past watch that has no record.
-func IsAboutEndedTrouble(reason string) bool { return strings.HasPrefix(reason, "Earlier: ") }
+// The first searches are for what a daemon says in a refusal. Those words never change.
 
 // IsAboutUnknownField recognizes a daemon that is older than a field of the request.
 func IsAboutUnknownField(detail string) bool { return strings.Contains(detail, "json: unknown field") }
@@ -40,21 +23,6 @@ func IsAboutUnknownService(refusal string) bool { return strings.Contains(refusa
 
 // IsAboutUnknownPerson is for a refused order, which arrives only as text.
 func IsAboutUnknownPerson(refusal string) bool { return strings.Contains(refusal, "see [person.NAME]") }
-
-// IsDisarmByFile is for the reason of a journaled disarm.
-func IsDisarmByFile(reason string) bool {
-	return strings.HasSuffix(reason, ", until bakewatch arm --local)") || strings.HasSuffix(reason, " exists but can't be read")
-}
-
-var disarm = regexp.MustCompile(`(?s)^(?:(.*) )?\((.*?)(?:, until ([^,()]*))?\)$`)
-
-// SplitDisarm takes "load test (ana, until 2026-01-12 16:00 UTC)" apart. Other text is all reason.
-func SplitDisarm(text string) (reason, by, until string) {
-	if parts := disarm.FindStringSubmatch(text); parts != nil {
-		return parts[1], parts[2], parts[3]
-	}
-	return text, "", ""
-}
 
 // The next ones look for a text that the caller has from its writer, so they hold whatever its words are.
 

@@ -75,9 +75,10 @@ func (b Build) Describe(details ...string) string {
 
 // IsOlderThan is false if it can't tell, as for a version that a packager has made up.
 func (b Build) IsOlderThan(other Build) bool {
-	return b.hasOrder() && other.hasOrder() && semver.Compare("v"+b.Version, "v"+other.Version) < 0
-}
-
-func (b Build) hasOrder() bool {
-	return semver.IsValid("v"+b.Version) && !strings.HasSuffix(b.Version, "-dev")
+	own, others := "v"+b.Version, "v"+other.Version
+	if semver.Prerelease(own) == "-dev" || semver.Prerelease(others) == "-dev" { // it has no place among its version's builds
+		own, _, _ = strings.Cut(own, "-")
+		others, _, _ = strings.Cut(others, "-")
+	}
+	return semver.IsValid(own) && semver.IsValid(others) && semver.Compare(own, others) < 0
 }

@@ -1,7 +1,6 @@
 package latency_test
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -80,7 +79,6 @@ type release struct {
 	slowMinutes            int // then version 2 is like version 1; 0: never
 	max                    string
 	isRaised               bool
-	mode                   rules.EnforcementMode
 }
 
 func (r release) store(t *testing.T, server *promtest.InProcessServer) {
@@ -117,7 +115,7 @@ func (r release) judge(t *testing.T) (last rules.Evaluation, power rules.Power) 
 	r.store(t, server)
 	setting.SeriesSelection = rules.SeriesSelection{VersionLabel: "version", RouteLabels: []string{"path"}}
 	setting.EvaluationInterval, setting.WarmUpDuration, setting.BakeDuration = rules.Duration(time.Minute), rules.Duration(4*time.Minute), rules.Duration(30*time.Minute)
-	setting.DistributionMode, setting.IsRaised = cmp.Or(r.mode, rules.ModeEnforce), r.isRaised
+	setting.IsRaised = r.isRaised
 	o, d := &latency.Options{HistogramSelector: "d", Quantile: 0.99}, rules.Deployment{Version: "2", OccurredAt: promtest.DeploymentTime}
 	if r.max != "" {
 		o.MaxLatencyAtQuantile = quantity.MustParse(r.max)
@@ -157,7 +155,6 @@ func TestTheWholeDistributionIsJudged(t *testing.T) {
 		"more reports, without routes":   {release{old: classic(0.05, 60), before: traffic{"": usual["/"]}, after: traffic{"": {0.03: 970, 2: 200}}}, ask, ""},
 		"a control lets it roll back":    {release{old: buckets, after: withReports(0.08, 2), control: usual}, auto, "1, same minutes: 89"},
 		"so does a raised rule":          {release{old: summary, after: withReports(0.08, 2), isRaised: true}, auto, ""},
-		"new_rules holds it back":        {release{old: summary, after: slow, control: usual, mode: rules.ModeNotify}, rules.PowerNotify, ""},
 		"the control is as slow":         {release{old: buckets, after: slow, control: slow}, none, ""},
 		"a cold start":                   {release{old: summary, after: slow, slowMinutes: 5}, none, "only the mean is judged"},
 		"reports hide it from the mean":  {release{old: buckets, before: withReports(0.03, 50), after: withReports(0.2, 50)}, auto, "over 100ms, usually under 50ms"},

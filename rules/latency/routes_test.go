@@ -43,7 +43,7 @@ func TestSlowRouteIsNamedInEveryKindOfHistogram(t *testing.T) {
 				addRouteDurations(t, s, layout, "/pay", 15*(i-80), 10*min(i, 80), 10*max(0, i-80))
 			}
 			settings := promtest.NewRuleSettings("latency")
-			settings.BakeDuration, settings.JudgesRoutes, settings.DistributionMode = rules.Duration(30*time.Minute), true, rules.ModeEnforce
+			settings.BakeDuration, settings.JudgesRoutes = rules.Duration(30*time.Minute), true
 			settings.SeriesSelection = rules.SeriesSelection{LabelMatchers: map[string]string{"job": "$service"}, RouteLabels: []string{"path"}}
 			rule := promtest.BuildRule(t, &latency.Options{HistogramSelector: "seconds", Quantile: 0.99}, settings)
 			d := rules.Deployment{Service: "checkout", Version: "2", OccurredAt: promtest.DeploymentTime}

@@ -51,7 +51,7 @@ func judgeStarts(t *testing.T, measure string, pods []startingPod, minutes float
 		p.store(t, s, i, random, measure == "tail")
 	}
 	settings := promtest.NewRuleSettings(measure)
-	settings.SeriesSelection.VersionLabel, settings.BakeDuration, settings.DistributionMode = "version", rules.Duration(30*time.Minute), rules.ModeEnforce
+	settings.SeriesSelection.VersionLabel, settings.BakeDuration = "version", rules.Duration(30*time.Minute)
 	settings.WarmUpDuration, settings.WarmUpSource = rules.Duration(5*time.Minute), rules.WarmUpFromStarts
 	var options rules.RuleOptions = &latency.Options{HistogramSelector: "d", Quantile: 0.99}
 	if measure == "errors" {

@@ -44,7 +44,7 @@ func TestUsualLatencyIsLearnedInSeconds(t *testing.T) {
 	d, at := rules.Deployment{OccurredAt: promtest.DeploymentTime}, promtest.TimeAfterDeployment(15)
 	e := rule.NewEvidence(d)
 	server.AnswerBaselineRequests(t, e, promtest.TimeAfterDeployment(-600))
-	if got := e.AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d))); !strings.Contains(got.Reason, "250ms, the p50") {
+	if got := e.AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d))); !strings.Contains(got.Reason, "longer than 500ms") {
 		t.Error(got.Reason)
 	}
 }

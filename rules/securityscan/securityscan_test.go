@@ -155,9 +155,9 @@ func TestNewFindings(t *testing.T) {
 		"more of one severity, fewer of another":              {findingCountsByLabels{criticalSeverityLabelPair: 3, highSeverityLabelPair: 0}, findingCountsByLabels{criticalSeverityLabelPair: 2, highSeverityLabelPair: 9}, "", rules.VerdictBreached, "1 new finding."},
 		"a severity that was not there before":                {findingCountsByLabels{criticalSeverityLabelPair: 3, highSeverityLabelPair: 2}, findingCountsByLabels{highSeverityLabelPair: 2}, "", rules.VerdictBreached, "3 new findings."},
 		"a severity that does not count":                      {findingCountsByLabels{highSeverityLabelPair: 1, lowSeverityLabelPair: 50}, findingCountsByLabels{highSeverityLabelPair: 1, lowSeverityLabelPair: 1}, "", rules.VerdictHealthy, "In total: 1."},
-		"no scan of the previous version":                     {findingCountsByLabels{criticalSeverityLabelPair: 3}, nil, "", rules.VerdictNoData, "There is no scan of the previous version."},
+		"no scan of the previous version":                     {findingCountsByLabels{criticalSeverityLabelPair: 3}, nil, "", rules.VerdictBreached, "3 findings."},
 		"no scan of this version":                             {nil, findingCountsByLabels{criticalSeverityLabelPair: 3}, "", rules.VerdictNoData, "There is no scan of this version."},
-		"NaN in the previous scan":                            {findingCountsByLabels{criticalSeverityLabelPair: 3}, findingCountsByLabels{criticalSeverityLabelPair: math.NaN()}, "", rules.VerdictNoData, "Got NaN for findings of the previous version."},
+		"NaN in the previous scan":                            {findingCountsByLabels{criticalSeverityLabelPair: 3}, findingCountsByLabels{criticalSeverityLabelPair: math.NaN()}, "", rules.VerdictBreached, "3 findings."},
 		"NaN":                                                 {findingCountsByLabels{criticalSeverityLabelPair: math.NaN()}, findingCountsByLabels{criticalSeverityLabelPair: 3}, "", rules.VerdictNoData, "Got NaN for findings of this version."},
 		"a negative number":                                   {findingCountsByLabels{criticalSeverityLabelPair: -3}, findingCountsByLabels{criticalSeverityLabelPair: 3}, "", rules.VerdictNoData, "Got -3 for findings of this version."},
 		"a previous scan without severities":                  {findingCountsByLabels{criticalSeverityLabelPair: 3}, findingCountsByLabels{`level="high"`: 3}, "", rules.VerdictBlind, "the findings of the previous version have no label severity"},
@@ -193,12 +193,12 @@ func evaluateVersion2(t *testing.T, server *promtest.InProcessServer, o *securit
 	return rule.NewEvidence(d).AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d)))
 }
 
-func TestNewFindingsNeedAPreviousVersion(t *testing.T) {
+func TestWithoutAPreviousVersionAllFindingsCountAndOnlyAsk(t *testing.T) {
 	server, o := promtest.NewInProcessServer(t), newOptions(t)
 	o.CountNewFindingsOnly = true
 	addFindingsOfVersion(t, server, "2", findingCountsByLabels{criticalSeverityLabelPair: 3})
-	if got := evaluateVersion2(t, server, o, "", 15); got.Verdict != rules.VerdictNoData || got.Reason != "The previous version is unknown." {
-		t.Errorf("%v, %s", got.Verdict, got.Reason)
+	if got := evaluateVersion2(t, server, o, "", 15); got.Verdict != rules.VerdictBreached || got.MaxPower != rules.PowerAsk {
+		t.Errorf("%v, %v, %s", got.Verdict, got.MaxPower, got.Reason)
 	}
 }
 
@@ -215,11 +215,11 @@ func TestARedeploymentHasNoNewFindings(t *testing.T) {
 func TestThePreviousScanCountsForADay(t *testing.T) {
 	for name, test := range map[string]struct {
 		hours float64
-		want  rules.Verdict
+		want  string
 	}{
-		"3 hours ago":  {3, rules.VerdictBreached},
-		"25 hours ago": {25, rules.VerdictNoData},
-		"now":          {0, rules.VerdictBreached},
+		"3 hours ago":  {3, "1 new finding."},
+		"25 hours ago": {25, "3 findings."},
+		"now":          {0, "1 new finding."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server, o := promtest.NewInProcessServer(t), newOptions(t)
@@ -227,7 +227,7 @@ func TestThePreviousScanCountsForADay(t *testing.T) {
 			now := test.hours * 3600
 			server.AddSamples(t, `findings{tag="1",severity="high"}`, promtest.Sample{SecondsAfterDeployment: 0, Value: 2}, promtest.Sample{SecondsAfterDeployment: 10, Value: promtest.StaleMarker})
 			server.AddSamples(t, `findings{tag="2",severity="high"}`, promtest.Sample{SecondsAfterDeployment: now + 10, Value: 3})
-			if got := evaluateVersion2(t, server, o, "1", now+15); got.Verdict != test.want {
+			if got := evaluateVersion2(t, server, o, "1", now+15); got.Verdict != rules.VerdictBreached || !strings.HasPrefix(got.Reason, test.want) {
 				t.Errorf("%v, %s", got.Verdict, got.Reason)
 			}
 		})
@@ -243,8 +243,8 @@ func TestThePreviousScanMustBeRecent(t *testing.T) {
 		why  string
 	}{
 		"recent":         {ago(2 * time.Hour), rules.VerdictBreached, "1 new finding."},
-		"old":            {ago(48 * time.Hour), rules.VerdictNoData, "The scan of the previous version is 48h old, more than 1d."},
-		"of unknown age": {0, rules.VerdictNoData, "The time of the scan of the previous version is unknown."},
+		"old":            {ago(48 * time.Hour), rules.VerdictBreached, "3 findings."},
+		"of unknown age": {0, rules.VerdictBreached, "3 findings."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server, o := promtest.NewInProcessServer(t), newOptions(t)

@@ -75,8 +75,8 @@ func (s lateOrders) expectRolledBack() {
 	s.t.Helper()
 	s.advanceFakeTime(3 * time.Minute)
 	ledger, view := s.ledgerOfCheckout(), s.watchViewOfCheckout()
-	if ledger.LiveVersion != "1" || !slices.Contains(ledger.QuarantinedVersions, "2") || view.Outcome != watcher.OutcomeRolledBack || view.VerificationText == "" {
-		s.t.Errorf("live %s, quarantined %v, outcome %q; journal: %s", ledger.LiveVersion, ledger.QuarantinedVersions, view.Outcome, s.journal.summary())
+	if ledger.History().Expected().Version != "1" || !slices.Contains(ledger.QuarantinedVersions, "2") || view.Outcome != watcher.OutcomeRolledBack || view.VerificationText == "" {
+		s.t.Errorf("live %s, quarantined %v, outcome %q; journal: %s", ledger.History().Expected().Version, ledger.QuarantinedVersions, view.Outcome, s.journal.summary())
 	}
 }
 

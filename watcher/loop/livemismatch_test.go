@@ -21,7 +21,7 @@ func TestAVersionThatNeverWentLiveIsNoRollbackTarget(t *testing.T) {
 			s.deployAndAnnounce("1.1.1")
 			s.keepLiveFor("1.1.0", watchedFor)
 			s.deployAndAnnounce("1.2.0")
-			if healthy := s.ledgerOfCheckout().HealthyVersions; !slices.Equal(healthy, []string{"1.1.0"}) {
+			if healthy := s.ledgerOfCheckout().History().List("healthy"); !slices.Equal(healthy, []string{"1.1.0"}) {
 				s.t.Errorf("healthy: %v, journal: %s", healthy, s.journal.summary())
 			}
 		})

@@ -61,7 +61,7 @@ func TestAnUndoneRollbackFailsWithinOneInterval(t *testing.T) {
 			}
 			mark := s.journal.summary()
 			s.keepLiveFor("1.2.0", 15*time.Second)
-			if view := s.watchViewOfCheckout(); view.Outcome != watcher.OutcomeRollbackFailed || s.ledgerOfCheckout().LiveVersion != "1.2.0" {
+			if view := s.watchViewOfCheckout(); view.Outcome != watcher.OutcomeRollbackFailed || s.ledgerOfCheckout().History().Expected().Version != "1.2.0" {
 				s.t.Errorf("outcome %q: %s", view.Outcome, s.journal.summary())
 			}
 			s.restartLastReplica()

@@ -160,7 +160,7 @@ func TestWatchEndsWithExpectedOutcome(t *testing.T) {
 				s.advanceFakeTime(20 * time.Minute)
 				s.deployAndAnnounce("2.4.0", func(d *rules.Deployment) { d.EventID = "finished" })
 				s.advanceFakeTime(25 * time.Minute)
-				if s.ledgerOfCheckout().LiveVersion != "2.4.0" || s.lastOutcomeOfCheckout() != watcher.OutcomePassed || len(s.ledgerOfCheckout().PastWatches) != 1 {
+				if s.ledgerOfCheckout().History().Expected().Version != "2.4.0" || s.lastOutcomeOfCheckout() != watcher.OutcomePassed || len(s.ledgerOfCheckout().PastWatches) != 1 {
 					s.t.Errorf("ended early: %s", s.journal.summary())
 				}
 				s.advanceFakeTime(6 * time.Minute)

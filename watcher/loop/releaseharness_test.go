@@ -202,7 +202,7 @@ func (s *store) expectLive(want string) {
 	var actual, known string
 	for _, service := range s.services {
 		actual += strings.TrimPrefix(s.live[service], service+"-")
-		known += strings.TrimPrefix(s.laneOf(service).Ledger.LiveVersion, service+"-")
+		known += strings.TrimPrefix(s.laneOf(service).Ledger.History().Expected().Version, service+"-")
 	}
 	if actual != want || known != want {
 		s.t.Errorf("%s is live, the lanes say %s, want %s", actual, known, want)

@@ -193,7 +193,7 @@ func TestReopenedWatchLeavesTheLaneAsItWas(t *testing.T) {
 				s.advanceFakeTime(2 * time.Minute)
 				end(s)
 				l := s.laneOf("web").Ledger
-				if len(s.askers()) > 0 || len(l.PastWatches) != 3 || l.PastWatches[2].Outcome != watcher.OutcomeRolledBack || l.LiveVersion != s.live["web"] {
+				if len(s.askers()) > 0 || len(l.PastWatches) != 3 || l.PastWatches[2].Outcome != watcher.OutcomeRolledBack || l.History().Expected().Version != s.live["web"] {
 					t.Errorf("%+v", l)
 				}
 			})
@@ -301,15 +301,15 @@ func (s *store) checkReleaseInvariants() {
 			steps++
 		}
 		for _, p := range append(e.Ruling.Release.Moving(), release.Part{Workload: release.Workload{Service: e.Lane.Service}}) {
-			if l := s.laneOf(p.Service).Ledger; l.LiveVersion != p.Service+"-1" || l.PastWatches[len(l.PastWatches)-1].Outcome != watcher.OutcomeRolledBack {
+			if l := s.laneOf(p.Service).Ledger; l.History().Expected().Version != p.Service+"-1" || l.PastWatches[len(l.PastWatches)-1].Outcome != watcher.OutcomeRolledBack {
 				s.t.Errorf("entry %d moves %s, which didn't finish", e.Seq, p.Service)
 			}
 		}
 	}
 	for _, service := range s.services {
 		l, isReversible := s.laneOf(service).Ledger, *s.planOf(rules.Deployment{Service: service}).Rollbacks[0].IsDeploymentReversible
-		if s.moves[service] > 1 || l.LiveVersion != s.live[service] || !isReversible && l.LiveVersion != service+"-2" || l.Release != nil && l.Release.IsOpen {
-			s.t.Errorf("%s runs after %d moves, and the lane says %s", s.live[service], s.moves[service], l.LiveVersion)
+		if s.moves[service] > 1 || l.History().Expected().Version != s.live[service] || !isReversible && l.History().Expected().Version != service+"-2" || l.Release != nil && l.Release.IsOpen {
+			s.t.Errorf("%s runs after %d moves, and the lane says %s", s.live[service], s.moves[service], l.History().Expected().Version)
 		}
 	}
 	if steps != s.moves["step"] || len(s.budgetCharges()) > 1 {

@@ -101,8 +101,8 @@ func TestAWatchFinishesUnderItsFormerNameAndPassesItsQuarantineOn(t *testing.T) 
 		}
 		s.advanceFakeTime(time.Hour)
 		s.follow(true)
-		if till := s.till().Ledger; s.lastOutcomeOfCheckout() != watcher.OutcomeRolledBack || till.LiveVersion != "1" || !slices.Equal(till.QuarantinedVersions, []string{"bad"}) {
-			t.Errorf("till runs %q with the quarantines %v: %s", till.LiveVersion, till.QuarantinedVersions, s.journal.summary())
+		if till := s.till().Ledger; s.lastOutcomeOfCheckout() != watcher.OutcomeRolledBack || till.History().Expected().Version != "1" || !slices.Equal(till.QuarantinedVersions, []string{"bad"}) {
+			t.Errorf("till runs %q with the quarantines %v: %s", till.History().Expected().Version, till.QuarantinedVersions, s.journal.summary())
 		}
 		_, err := s.replicas[0].ReportFalseAlarm(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("ben"), "an outage")
 		s.follow(true)
@@ -118,7 +118,7 @@ func TestTheNextReleaseEndsTheWatchOfTheFormerName(t *testing.T) {
 		s.follow(true)
 		s.deployAndAnnounce("2", asTill)
 		s.advanceFakeTime(time.Hour)
-		if len(s.rollbackIdempotencyKeys) > 0 || s.lastOutcomeOfCheckout() != watcher.OutcomeSuperseded || s.till().Ledger.LiveVersion != "2" {
+		if len(s.rollbackIdempotencyKeys) > 0 || s.lastOutcomeOfCheckout() != watcher.OutcomeSuperseded || s.till().Ledger.History().Expected().Version != "2" {
 			t.Errorf("journal: %s", s.journal.summary())
 		}
 	})
@@ -236,7 +236,7 @@ func TestARenamedServiceGoesBackBeforeItsNextRelease(t *testing.T) {
 			}
 			s.advanceFakeTime(time.Hour)
 			ledger := s.till().Ledger
-			if ledger.LiveVersion != "1" || !slices.Contains(ledger.QuarantinedVersions, "2") || len(ledger.PastWatches) != 1 {
+			if ledger.History().Expected().Version != "1" || !slices.Contains(ledger.QuarantinedVersions, "2") || len(ledger.PastWatches) != 1 {
 				t.Errorf("%s: the new lane has %+v", by, ledger)
 			}
 			if got := s.show(last.EventID); got.Outcome != watcher.OutcomeRolledBack {

@@ -27,6 +27,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.NoteTopic == watcher.NoteTopicStoreDamaged || last.NoteTopic == watcher.NoteTopicStoreRestored {
 		return newStoreDamageMessage(last)
 	}
+	if last.NoteTopic == watcher.NoteTopicDefaultsChanged {
+		return newUpgradeMessage(last)
+	}
 	if last.Control != nil {
 		return newControlMessage(entries, last)
 	}

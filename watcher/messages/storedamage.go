@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/topic"
 )
 
 func newStoreDamageMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
@@ -26,6 +27,13 @@ func newStoreDamageMessage(e watcher.Entry) (actions.Message, []actions.Audience
 	}
 	m.Title, m.Lines = title, append([]string{effect + ".", next}, details...)
 	return m, []actions.Audience{actions.AudiencePage, actions.AudienceChat}
+}
+
+func newUpgradeMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
+	row := topic.Of(e.NoteTopic)
+	m := actions.Message{Topic: string(e.NoteTopic), Level: row.Level, Service: "bakewatch", At: e.At}
+	m.Title, m.Lines = SplitFirstSentence(e.Text)
+	return m, row.To
 }
 
 // ChannelsForStoreDamage returns the channels of the daemon and of the services' plans. If none of them pages, it

@@ -95,9 +95,7 @@ func (w *replayedWatch) startRulesDetectorsAndWatch() error {
 		EventID: w.deploymentResult.Deployment.Name, Service: w.recording.Name, Environment: recordingSourceName, Version: deployedVersionName, PreviousVersion: previousVersionName,
 		Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: w.deploymentResult.Deployment.DeployedAt.UTC(),
 	}
-	w.lane = watcher.Lane{ID: deployment.LaneID(), Ledger: watcher.Ledger{
-		LiveVersion: previousVersionName, HealthyVersions: []string{previousVersionName},
-	}}
+	w.lane = watcher.Lane{ID: deployment.LaneID(), Ledger: watcher.NewLedgerAfterPass(previousVersionName)}
 	w.evaluator = judge.Start(judge.Config{Plan: &w.plan, Deployment: deployment, Build: buildRules, Startups: w.earlierStartups})
 	for i, rule := range w.evaluator.Rules {
 		if rule.IsBroken {

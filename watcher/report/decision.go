@@ -75,7 +75,7 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 			return "The fallback " + name + " didn't report success."
 		}
 		return "The executor didn't confirm the rollback."
-	case e.Outcome == watcher.OutcomePassed && findWithheld(e) != "":
+	case e.Outcome == watcher.OutcomePassed && e.Withheld != "":
 		return "Bakewatch let " + w.Deployment.Version + " pass, because its plan was in shadow mode."
 	case e.Outcome == watcher.OutcomePassed:
 		return "Bakewatch let " + w.Deployment.Version + " pass."

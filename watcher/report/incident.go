@@ -42,8 +42,6 @@ func withRemark(list []Decision, at time.Time, text string) []Decision {
 	return append(list, Decision{at, text})
 }
 
-func findWithheld(e watcher.Entry) string { return cmp.Or(e.Withheld, phrase.FindWithheld(e.Text)) }
-
 // applyToIncident is called after the entry's evaluations were applied.
 func (r *Release) applyToIncident(e watcher.Entry, w *watcher.Watch) {
 	if e.NoteTopic != serving.TopicTotals {
@@ -68,8 +66,8 @@ func (r *Release) applyToIncident(e watcher.Entry, w *watcher.Watch) {
 		r.conclusions = withRemark(r.conclusions, e.At, describeDecision(e, w))
 	case e.Kind == watcher.EntryRollbackDecided && e.Order != nil && e.Order.Reason != "":
 		r.conclusions = withRemark(r.conclusions, e.At, describeDecision(e, w))
-	case e.Outcome == watcher.OutcomePassed && findWithheld(e) != "": // it knows the evidence of the whole bake
-		r.withheld, r.wasPassWithheld = findWithheld(e), r.breachedRule == ""
+	case e.Outcome == watcher.OutcomePassed && e.Withheld != "": // it knows the evidence of the whole bake
+		r.withheld, r.wasPassWithheld = e.Withheld, r.breachedRule == ""
 		r.Symptom = cmp.Or(r.Symptom, strings.TrimSpace(phrase.Replace(e.Text, r.withheld, "")))
 	}
 }

@@ -122,11 +122,7 @@ func (s *Simulation) Evaluations(id rules.LaneID) []rules.Evaluation { return s.
 // AssumePassed makes a version live and a rollback target. With "", the lane has no past.
 // Call it before the lane's first deployment.
 func (s *Simulation) AssumePassed(id rules.LaneID, version string) {
-	ledger := watcher.Ledger{LiveVersion: version}
-	if version != "" {
-		ledger.HealthyVersions = []string{version}
-	}
-	s.loop.SetLedger(id, ledger)
+	s.loop.SetLedger(id, watcher.NewLedgerAfterPass(version))
 }
 
 // Announce reports a deployment that happens now.

@@ -57,6 +57,9 @@ func (c *invariantChecker) checkLaneViewsMatchJournal(views []watcher.LaneView) 
 		shown[view.Lane] = view
 	}
 	for id, l := range c.lanes {
+		if id == watcher.BudgetJournalLaneID { // it has the daemon's own notes, and no view
+			continue
+		}
 		view, ok := shown[id]
 		if !ok {
 			c.violations = append(c.violations, fmt.Errorf("%s: lane %s is not shown", invariantViewMatchesJournal, id))
@@ -86,7 +89,7 @@ func SelectEntriesReadOnRestart(entries []watcher.Entry) []watcher.Entry {
 
 // comparableLaneText returns what both a lane and its view contain.
 func comparableLaneText(l watcher.Lane) string {
-	text := comparableJSON(l.Ledger.LiveVersion, l.Ledger.QuarantinedVersions, l.Ledger.PastWatches)
+	text := comparableJSON(l.Ledger.History().Expected().Version, l.Ledger.QuarantinedVersions, l.Ledger.PastWatches)
 	if w := l.OpenWatch; w != nil {
 		text += comparableJSON(w.Seq, w.Deployment.EventID, w.Deployment.Version, w.RollbackTarget.Version, w.Phase(), w.Ruling.DecidingRuleName, w.OpenedAt, w.BakeEndsAt())
 	}

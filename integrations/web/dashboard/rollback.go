@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -55,7 +56,7 @@ func (d *Dashboard) buildRollbackPage(r pageRequest) (page, error) {
 }
 
 func describeNewestWatch(newest *shownWatch, lane watcher.LaneView) string {
-	live := shortenVersion(watcher.Ledger{LiveVersion: lane.LiveVersion, LiveMismatch: lane.LiveMismatch}.LastKnownLiveVersion())
+	live := shortenVersion(cmp.Or(lane.LiveMismatch.LiveVersion, lane.LiveVersion))
 	switch {
 	case newest.RollbackDecision != nil:
 		return newest.Headline().Sentence + "."

@@ -15,7 +15,7 @@ func TestButtonLeadsToAPageThatNamesBothVersionsWhileTheyAreTrue(t *testing.T) {
 	l := newFixture().addService("shop")
 	l.ListLanes = func(ctx context.Context) ([]watcher.LaneView, error) {
 		lanes, err := l.listLanes(ctx)
-		lanes[0].LiveVersion = l.Ledger.LiveVersion
+		lanes[0].LiveVersion = l.Ledger.History().Expected().Version
 		return lanes, err
 	}
 	l.Sources.OfferRollback = func(context.Context, rules.LaneID) *watcher.RollbackOffer {

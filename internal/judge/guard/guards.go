@@ -2,8 +2,6 @@ package guard
 
 import (
 	"slices"
-
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // guards is the one list of all that excuses, delays or limits a claim. Its order doesn't matter.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )
@@ -93,19 +92,4 @@ func TestInstancesMustNotKeepDyingUnderNewAddresses(t *testing.T) {
 		cases[fmt.Sprint("spot hosts, ", seed)] = picturetest.Case{Scene: tasks{dying: 3 + 3*int(seed), life: 45, vacancy: 1, lingers: 0.25, seed: 1 + seed}.scene(), Want: passes}
 	}
 	picturetest.Run(t, &instances.Options{Targets: "up"}, cases)
-}
-
-func TestNewRulesLimitsDeathsUnderNewAddresses(t *testing.T) {
-	t.Parallel()
-	for mode, want := range map[rules.EnforcementMode]picturetest.Outcome{rules.ModeNotify: picturetest.Tells, rules.ModeShadow: picturetest.Passes} {
-		settings := picturetest.Settings()
-		settings.DistributionMode = mode
-		rule, err := (&instances.Options{Targets: "up"}).BuildRule(settings)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, last := (tasks{dying: 6, life: 3, vacancy: 0.75, lingers: 0.25}).scene().Bake(rule); got != want {
-			t.Errorf("%s: it %s: %s", mode, got, last.Reason)
-		}
-	}
 }

@@ -132,22 +132,19 @@ func TestPlanLimitsWhatLostAnswersMayDo(t *testing.T) {
 	for name, c := range map[string]struct {
 		shop     shop
 		rejected *string
-		newRules rules.EnforcementMode
 		isRaised bool
 		want     picturetest.Outcome
 	}{
-		"new rules only notify":       {shop: limited, newRules: rules.ModeNotify, want: picturetest.Tells},
-		"new rules are in the shadow": {shop: limited, newRules: rules.ModeShadow, want: picturetest.Passes},
-		"plain 4xx aren't new":        {shop: shop{change: refuse(0.97, "403")}, newRules: rules.ModeShadow, want: picturetest.Asks},
-		"a written key isn't new":     {shop: limited, rejected: new("x"), newRules: rules.ModeShadow, want: picturetest.Asks},
-		"nothing counts as rejected":  {shop: limited, rejected: new(""), want: picturetest.Passes},
-		"critical":                    {shop: limited, isRaised: true, want: picturetest.RollsBack},
-		"critical, route removed":     {shop: removed, isRaised: true, want: picturetest.Asks},
-		"refusals after a rest":       {shop: shop{always: after(-time.Hour, hang), change: func(f *flow) { f.refused = 1 }}, want: picturetest.Waits},
-		"refusals began before":       {shop: shop{always: after(-4*time.Minute, on("/login", refuse(1, "401")))}, want: picturetest.Tells},
+		"plain 4xx":                  {shop: shop{change: refuse(0.97, "403")}, want: picturetest.Asks},
+		"a written key":              {shop: limited, rejected: new("x"), want: picturetest.Asks},
+		"nothing counts as rejected": {shop: limited, rejected: new(""), want: picturetest.Passes},
+		"critical":                   {shop: limited, isRaised: true, want: picturetest.RollsBack},
+		"critical, route removed":    {shop: removed, isRaised: true, want: picturetest.Asks},
+		"refusals after a rest":      {shop: shop{always: after(-time.Hour, hang), change: func(f *flow) { f.refused = 1 }}, want: picturetest.Waits},
+		"refusals began before":      {shop: shop{always: after(-4*time.Minute, on("/login", refuse(1, "401")))}, want: picturetest.Tells},
 	} {
 		settings := picturetest.Settings()
-		settings.DistributionMode, settings.IsRaised = c.newRules, c.isRaised
+		settings.IsRaised = c.isRaised
 		if got, last := c.shop.scene().Bake(build(t, work.Options{Rejected: c.rejected}, settings)); got != c.want {
 			t.Errorf("%s: it %s, want: it %s\n%s", name, got, c.want, last.Reason)
 		}

@@ -186,17 +186,6 @@ func TestWrittenFactorHoldsAtNightToo(t *testing.T) {
 	}
 }
 
-func TestNewRulesLimitsOnlyTheNewSigns(t *testing.T) {
-	t.Parallel()
-	for mode, ofNew := range map[rules.EnforcementMode]picturetest.Outcome{rules.ModeNotify: picturetest.Tells, rules.ModeShadow: picturetest.Passes} {
-		for name, want := range map[string]picturetest.Outcome{"a slow leak": ofNew, "leaking handles": ofNew, "no handles left": ofNew, "one bloated instance": ofNew, "a fast leak": picturetest.RollsBack} {
-			if got, _ := shapes[name].bake(t, func(s *rules.RuleSettings) { s.DistributionMode = mode }); got != want {
-				t.Errorf("%s under %s: it %s", name, mode, got)
-			}
-		}
-	}
-}
-
 func TestLeakIsPlottedInBytes(t *testing.T) {
 	t.Parallel()
 	if _, last := shapes["a slow leak"].bake(t, asIs); picturetest.Plotted(last) != "Memory of the largest instance" {

@@ -168,11 +168,12 @@ var rows = map[string]Row{
 	"release-planned": {IsOfCandidate: true},
 
 	// The store
-	"carried-over":   {IsSilent: true},
-	"entries-lost":   {IsSilent: true, MustBeUnderstood: true},
-	"damage-cleared": {IsSilent: true},
-	"store-damaged":  {Level: actions.LevelUrgent, To: pageAndChat},
-	"lane-restored":  {IsSilent: true},
-	"store-restored": {Level: actions.LevelUrgent, To: pageAndChat},
-	"set-aside":      {Level: actions.LevelUrgent, To: pageAndChat},
+	"carried-over":     {IsSilent: true},
+	"entries-lost":     {IsSilent: true, MustBeUnderstood: true},
+	"damage-cleared":   {IsSilent: true},
+	"store-damaged":    {Level: actions.LevelUrgent, To: pageAndChat},
+	"lane-restored":    {IsSilent: true},
+	"store-restored":   {Level: actions.LevelUrgent, To: pageAndChat},
+	"defaults-changed": {Level: actions.LevelWarning, To: chat},
+	"set-aside":        {Level: actions.LevelUrgent, To: pageAndChat},
 }

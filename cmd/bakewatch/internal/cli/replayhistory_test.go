@@ -146,7 +146,7 @@ func TestReplayTellsWhatWouldHaveHappenedWhenAndWhy(t *testing.T) {
 	r.replayFile()
 	r.expectStdoutContains(
 		"shop 1.2, 2026-03-01 12:59 UTC: caught (notified after", "10% of requests fail", "You rolled it back after 26m.",
-		"error-rate has no data from 2026-03-01 14:29 to 14:38", "It was replaced after 3m.", "error-rate: found 1, missed 0, false 1", "Not ready", "add --enforce", "Mistaken rollbacks count as bad",
+		"error-rate has no data from 2026-03-01 14:29 to 14:38", "It was replaced after 4m.", "error-rate: found 1, missed 0, false 1", "Not ready", "add --enforce", "Mistaken rollbacks count as bad",
 		"would have caught 1 of the 1 that you rolled back", "replay: caught=1 missed=0 false=1 healthy=2 unclear=2")
 
 	bad := filepath.Join(r.folder, "bad.csv")

@@ -29,9 +29,6 @@ func TestCommandsSayTheSameFromRowsAsFromTheJournal(t *testing.T) {
 	})
 	t.Cleanup(daemon.Wait)
 	testkit.ExpectWithin(t, testkit.Patience, "the rows are built", func() bool { return strings.Contains(log.String(), "built the rows") })
-	if count := strings.Count(log.String(), "there is no edition"); count != 1 {
-		t.Errorf("the start names the missing edition %d times", count)
-	}
 	address := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(regexp.MustCompile(`bakewatch is running.*`).FindString(log.String()))
 
 	for _, connection := range []string{"--config=" + filepath.Join(folder, year.ConfigFile), "--url=http://" + address} {

@@ -200,9 +200,6 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 	if code, out := bakewatch("rules", "shop", "--output", "json"); code != 0 || !strings.Contains(out, `"agreed": 1`) || !strings.Contains(out, `"acted": 1`) {
 		t.Errorf("rules: %d\n%s", code, out)
 	}
-	expectTrueEventually(ctx, t, "the pager gets question and decision", func() bool {
-		return strings.Contains(pager.formatReceivedTopics(), "ruled") && strings.Contains(pager.formatReceivedTopics(), "decided")
-	})
 	expectTrueEventually(ctx, t, "the message in Slack has the result instead of buttons", func() bool {
 		return strings.Contains(chat.BlocksJSONLinePerMessage(), "Question closed") && !strings.Contains(chat.BlocksJSONLinePerMessage(), `"button"`)
 	})
@@ -212,6 +209,9 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 		got := pagerDuty.State()
 		return len(got.Incidents) == 1 && got.Incidents[0].IsResolved && len(got.Changes) == 1
 	})
+	if topics := pager.formatReceivedTopics(); strings.Contains(topics, "decided") {
+		t.Errorf("people are paged for their own decision: %s", topics)
+	}
 	end()
 	if code := <-ended; code != 0 {
 		t.Errorf("the daemon ended with %d\n%s", code, &log)

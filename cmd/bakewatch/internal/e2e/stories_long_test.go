@@ -201,7 +201,7 @@ func (s *story) writePastWatchesToJournal() error {
 	lanes := map[string]watcher.Lane{}
 	for _, p := range s.pastPeriods {
 		lane := lanes[p.service]
-		if !p.wasWatched || lane.Ledger.LiveVersion == p.version {
+		if !p.wasWatched || lane.Ledger.History().Expected().Version == p.version {
 			continue
 		}
 		d := newFinishedTestDeployment(p.service, p.version)

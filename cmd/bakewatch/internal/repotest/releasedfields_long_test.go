@@ -3,69 +3,36 @@
 package repotest
 
 import (
-	"go/ast"
 	"go/types"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/tools/go/packages"
 )
 
-var fieldsWrittenFromHistory = []string{
-	"LiveVersion", "ReplacedVersion", "LiveMismatch", "ServedVersion", "IsLiveVersionUnwatched", "UnannouncedVersions", "HealthyVersions", "ManuallyRevertedVersions",
-}
-
-// usersOfReleasedFields decide nothing with them.
-var usersOfReleasedFields = map[string]string{
-	"watcher/releasedfields.go":                "writes them, and reads an older build's ledger",
-	"watcher/loop/internal/lanes/snapshots.go": "copies them into views",
-	"watcher/loop/internal/desk/findwatch.go":  "copies one into a view",
-	"watcher/watchertest/rollbacks.go":         "compares them with the views",
-	"watcher/simulation/simulation.go":         "makes up a ledger",
-}
-
-func TestOnlyTheHistorySaysWhatServed(t *testing.T) {
+// A field that a stored.go declares is one of old entries.
+func TestOnlyTheReadersOfOldEntriesUseTheirFields(t *testing.T) {
 	t.Parallel()
-	root, err := filepath.Abs(repositoryRoot)
-	if err != nil {
-		t.Fatal(err)
-	}
-	config := &packages.Config{Dir: root, Mode: packages.NeedName | packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesInfo}
-	loaded, err := packages.Load(config, "./watcher/...", "./integrations/...", "./cmd/bakewatch/...", "./cmd/internal/...")
+	config := &packages.Config{Dir: repositoryRoot, Mode: packages.NeedName | packages.NeedSyntax | packages.NeedTypes | packages.NeedTypesInfo}
+	loaded, err := packages.Load(config, "./...")
 	if err != nil || packages.PrintErrors(loaded) > 0 {
 		t.Fatal("the code can't be loaded:", err)
 	}
-	users := map[string]bool{}
+	uses := 0
 	for _, p := range loaded {
-		for expr, selection := range p.TypesInfo.Selections {
-			if !isReleasedFieldOfLedger(expr, selection) {
+		for name, object := range p.TypesInfo.Uses {
+			field, isVariable := object.(*types.Var)
+			if !isVariable || !field.IsField() || filepath.Base(p.Fset.Position(field.Pos()).Filename) != "stored.go" {
 				continue
 			}
-			at := p.Fset.Position(expr.Pos())
-			file := filepath.ToSlash(strings.TrimPrefix(at.Filename, root))[1:]
-			users[file] = true
-			if usersOfReleasedFields[file] == "" {
-				t.Errorf("%s uses Ledger.%s: ask Ledger.History instead", at, expr.Sel.Name)
+			uses++
+			if at := p.Fset.Position(name.Pos()); !strings.HasSuffix(at.Filename, "stored.go") {
+				t.Errorf("%s uses %s, which only old entries have", at, name.Name)
 			}
 		}
 	}
-	for file := range usersOfReleasedFields {
-		if !users[file] {
-			t.Errorf("%s uses none of the fields: remove it from the list", file)
-		}
+	if uses == 0 {
+		t.Error("no field of old entries was found")
 	}
-}
-
-func isReleasedFieldOfLedger(expr *ast.SelectorExpr, s *types.Selection) bool {
-	if s.Kind() != types.FieldVal || !slices.Contains(fieldsWrittenFromHistory, expr.Sel.Name) {
-		return false
-	}
-	ledger := s.Obj().Pkg().Scope().Lookup("Ledger")
-	if ledger == nil {
-		return false
-	}
-	fields, isStruct := ledger.Type().Underlying().(*types.Struct)
-	return isStruct && slices.ContainsFunc(slices.Collect(fields.Fields()), func(f *types.Var) bool { return f == s.Obj() })
 }

@@ -80,6 +80,7 @@ type foldedValues map[string]string
 func describeFold(t *testing.T, e watcher.Entry, lane watcher.Lane) foldedValues {
 	f := foldedValues{}
 	f.add("Lane", reflect.ValueOf(lane))
+	f.addFormerVersions(lane.Ledger)
 	if w := lane.OpenWatch; w != nil {
 		f.add("Phase", reflect.ValueOf(w.Phase()))
 		f.add("BakeEndsAt", reflect.ValueOf(w.BakeEndsAt()))
@@ -94,6 +95,26 @@ func describeFold(t *testing.T, e watcher.Entry, lane watcher.Lane) foldedValues
 		f.addRules(t, *e.Plan)
 	}
 	return f
+}
+
+// addFormerVersions reads from the history what the lanes of releases up to 0.6.0 also had in fields.
+func (f foldedValues) addFormerVersions(l watcher.Ledger) {
+	rows := l.History()
+	f.add("Lane.Ledger.LiveVersion", reflect.ValueOf(rows.Expected().Version))
+	f.add("Lane.Ledger.IsLiveVersionUnwatched", reflect.ValueOf(rows.Expected().IsUnwatched))
+	f.add("Lane.Ledger.LiveMismatch", reflect.ValueOf(l.Mismatch()))
+	f.add("Lane.Ledger.HealthyVersions", reflect.ValueOf(rows.List("healthy")))
+	f.add("Lane.Ledger.ManuallyRevertedVersions", reflect.ValueOf(rows.List("left")))
+	f.add("Lane.Ledger.UnannouncedVersions", reflect.ValueOf(rows.List("unannounced")))
+	known := rows[:0:0]
+	for _, r := range rows {
+		if r.Role != "seen" || rows.Has("served", r.Version) {
+			known = append(known, r)
+		}
+	}
+	f.add("Lane.Ledger.ReplacedVersion", reflect.ValueOf(known.Predecessor().Version))
+	served := append([]string{""}, rows.List("served")...)
+	f.add("Lane.Ledger.ServedVersion", reflect.ValueOf(served[len(served)-1]))
 }
 
 // addRules decodes the options, which a plan holds as raw JSON.
@@ -140,6 +161,8 @@ func (f foldedValues) addByKind(path string, v reflect.Value) {
 		for field, value := range v.Fields() {
 			if field.IsExported() {
 				f.add(path+"."+field.Name, value)
+			} else if field.Anonymous && value.Kind() == reflect.Struct { // the former fields
+				f.addByKind(path, value)
 			}
 		}
 	case reflect.Slice, reflect.Array, reflect.Map:

@@ -25,6 +25,9 @@ import (
 	"github.com/bakewatch/bakewatch/internal/testkit"
 )
 
+// refusedValue asks for a behavior that is gone. The changelog says what to write instead.
+var refusedValue = regexp.MustCompile(`\.edition = "2026"$|^daemon\.new_rules = "(notify|shadow)"$`)
+
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	have := surface{}
 	have.addCommand(cli.NewRootCommand(cli.NewProgram(nil, io.Discard, io.Discard)), "")
@@ -84,7 +87,7 @@ func (s surface) add(words ...string) { s[strings.Join(words, " ")] = true }
 func (s surface) expectAllOf(t *testing.T, list string) {
 	t.Helper()
 	for _, line := range readReleasedList(t, list) {
-		if !s[line] {
+		if !s[line] && !refusedValue.MatchString(line) {
 			t.Errorf("testdata/released/%s/%s: %q is gone; see \"What is released\" in tools/dist/RELEASING.md", lastRelease, list, line)
 		}
 	}

@@ -18,12 +18,16 @@ import (
 
 func TestReleasedStoreOpensWhole(t *testing.T) {
 	forReleasesWith(t, "store.zip", func(t *testing.T, commit string) {
-		packed, store := readReleased(t, commit+"/store.zip"), t.TempDir()
-		files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
-		testkit.StopOn(t, err)
-		testkit.StopOn(t, os.CopyFS(store, files))
-		expectReleasedContents(t, commit, store)
+		expectReleasedContents(t, commit, unpackReleasedStore(t, commit))
 	})
+}
+
+func unpackReleasedStore(t *testing.T, commit string) (folder string) {
+	packed, folder := readReleased(t, commit+"/store.zip"), t.TempDir()
+	files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
+	testkit.StopOn(t, err)
+	testkit.StopOn(t, os.CopyFS(folder, files))
+	return folder
 }
 
 func TestReleasedBackupIsRestoredWhole(t *testing.T) {

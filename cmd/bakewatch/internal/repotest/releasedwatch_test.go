@@ -79,13 +79,6 @@ func expectRulingStands(t *testing.T, opened, ruled watcher.Entry) {
 	}
 }
 
-// Scripts read answers[0], so rules that a plan doesn't list come last.
-func TestReleasedPlacesOfListedRulesRemain(t *testing.T) {
-	if specs := loadPlanWithTwoRules(t).Rules; specs[0].Name != "latency" || specs[1].Name != "error-rate" {
-		t.Errorf("the listed rules aren't the first: %+v", specs)
-	}
-}
-
 // loadPlanWithTwoRules differs from the released watch's plan in its rules, executor and authority.
 func loadPlanWithTwoRules(t *testing.T) rules.Plan {
 	folder := t.TempDir()

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// homeOfSearches is the one file that may search Bakewatch's own sentences.
+// homeOfSearches is the one file that may search Bakewatch's own sentences, apart from the readers of old entries.
 const homeOfSearches = "internal/phrase/searches.go"
 
 // otherSearchers are files and folders that decide nothing by Bakewatch's sentences.
@@ -150,7 +150,7 @@ func TestOnlyOneFileSearchesOwnSentences(t *testing.T) {
 		if err == nil && entry.IsDir() && slices.Contains([]string{"testdata", "node_modules", "tools", ".git"}, entry.Name()) {
 			return fs.SkipDir
 		}
-		if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || name == homeOfSearches {
+		if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") || name == homeOfSearches || path.Base(name) == "stored.go" {
 			return err
 		}
 		source, err := fs.ReadFile(root, name)

@@ -12,7 +12,7 @@ func TestMarksComeFromTheDraw(t *testing.T) {
 	t.Parallel()
 	const (
 		small     = ` distraction=none strategy=rolling .*instances=2 rate=\d\d\.`
-		onlyQuery = "implicit_rules = false\n[[rule]]\nkind = 'query'\nexpr = 'count(up)'\n"
+		onlyQuery = "implicit_rules = false\n[[rule]]\nkind = 'error-rate'\nenabled = false\n[[rule]]\nkind = 'latency'\nenabled = false\n[[rule]]\nkind = 'query'\nexpr = 'count(up)'\n"
 	)
 	score := func(fault, plan string) scorecard.Line {
 		result, err := find(0, 1, "fault="+fault+small)[0].Judge(t.Context(), plan)

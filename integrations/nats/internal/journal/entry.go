@@ -72,7 +72,7 @@ func Decode(subject string, seq uint64, body []byte) (watcher.Entry, error) {
 		return watcher.Entry{}, damaged(fmt.Errorf("the kind is %q in the subject, but %q in the entry", kind, e.Kind))
 	}
 	e.Seq, e.Hash = seq, hashEntryBody(body)
-	return e, nil
+	return e.WithFormerFactsFilled(), nil
 }
 
 // DamagedEntryError says that a message in the journal is not a valid entry.

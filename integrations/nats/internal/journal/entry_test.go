@@ -69,6 +69,7 @@ func TestEntryWithExtremeValuesIsWrittenAndReadBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := newExtremeValue(t, reflect.TypeFor[watcher.Entry]()).Interface().(watcher.Entry)
 		e.Kind = rapid.SampledFrom(watcher.AllEntryKinds()).Draw(t, "kind")
+		e = e.WithFormerFactsFilled() // as today's entries have them
 		token := laneSubjectToken(e.Lane)
 		body, err := j.encodeReadableEntry(token, &e)
 		if err != nil {

@@ -13,7 +13,7 @@ import (
 
 // Format is that of the stores that this build writes. Raise it when older builds would misread them.
 // A store without a mark has format 1.
-const Format = 1
+const Format = 2
 
 // ErrNewerFormat means that this build must leave the store alone.
 var ErrNewerFormat = errors.New("the store is from a newer version of Bakewatch")
@@ -57,9 +57,9 @@ func (s Store) hasFormatFile() bool {
 	return s.Dir != "" && err == nil
 }
 
-func (s Store) markFormat(ctx context.Context) error {
-	if err := writeFact(ctx, s, formatSubject, Format); err != nil || s.Dir == "" {
-		return err
+func (s Store) writeFormatFile() error {
+	if s.Dir == "" {
+		return nil
 	}
 	return storefiles.Replace(filepath.Join(s.Dir, formatFile), fmt.Appendln(nil, Format))
 }

@@ -110,7 +110,7 @@ func (k *Keeper) ReadEntriesToRebuildLane(ctx context.Context, id rules.LaneID) 
 func (k *Keeper) LoadEntriesToRebuildEachLane(ctx context.Context, fold func(rules.LaneID, []watcher.Entry) error) error {
 	k.reconnects.Store(k.countReconnects())
 	r := recovery{Keeper: k, fold: fold}
-	for _, step := range []func(context.Context) error{k.store.CheckFormat, r.inspect, r.fillLostEnd, r.resetConsumers, r.loadLanes, r.reportDamage, r.reportRestore, r.accept} {
+	for _, step := range []func(context.Context) error{k.store.CheckFormat, r.inspect, r.raiseFormat, r.fillLostEnd, r.resetConsumers, r.loadLanes, r.reportDamage, r.reportRestore, r.reportUpgrade, r.accept} {
 		if err := step(ctx); err != nil {
 			return err
 		}

@@ -118,14 +118,14 @@ func (r *recovery) reportDamage(ctx context.Context) error {
 	slices.SortFunc(r.doubted, compareLanes)
 	text := r.describe(storefiles.KeptIn(r.store.Dir, now))
 	r.cfg.Log.Error("the store is damaged", "details", text)
-	if err := r.page(ctx, watcher.NoteTopicStoreDamaged, text, r.doubted); err != nil || len(r.damage.Files) == 0 {
+	if err := r.tell(ctx, watcher.NoteTopicStoreDamaged, text, r.doubted); err != nil || len(r.damage.Files) == 0 {
 		return err
 	}
 	return storefiles.MarkReported(r.store.Dir, now)
 }
 
-// page reaches people through the journal, like any other entry: at least once, and with retries.
-func (r *recovery) page(ctx context.Context, topic watcher.NoteTopic, text string, about []rules.LaneID) error {
+// tell reaches people through the journal, like any other entry: at least once, and with retries.
+func (r *recovery) tell(ctx context.Context, topic watcher.NoteTopic, text string, about []rules.LaneID) error {
 	note := watcher.Entry{Kind: watcher.EntryNoted, NoteTopic: topic, Text: text}
 	for _, id := range about {
 		note.DamagedServices = append(note.DamagedServices, id.Service)
@@ -163,7 +163,7 @@ func (r *recovery) describe(keptIn string) string {
 	return strings.Join(sentences, " ")
 }
 
-// accept brings the record up to date. The format comes last, because it says that there is a record.
+// accept brings the record up to date. The format's file comes last, because it says that there is a record.
 func (r *recovery) accept(ctx context.Context) error {
 	r.recorder.add(nil, watcher.Entry{Seq: r.damage.journal.State.LastSeq})
 	if err := r.recorder.flush(ctx); err != nil { // a limit on the facts must not keep all services unwatched
@@ -175,5 +175,5 @@ func (r *recovery) accept(ctx context.Context) error {
 	if err := writeFact(ctx, r.store, reachedSubject, r.ends); err != nil {
 		return err
 	}
-	return r.store.markFormat(ctx)
+	return r.store.writeFormatFile()
 }

@@ -48,7 +48,7 @@ func (r *recovery) reportRestore(ctx context.Context) error {
 	text := r.restore.describe() + " It may have missed deployments that can't be undone, so rollbacks of a service need a person until its next version passes." +
 		" Open questions are as old as the backup, so check what is live before you vote. Later disarms, rejections and holds are lost."
 	r.cfg.Log.Warn("the store was restored", "details", text)
-	if err := r.page(ctx, watcher.NoteTopicStoreRestored, text, r.restored); err != nil {
+	if err := r.tell(ctx, watcher.NoteTopicStoreRestored, text, r.restored); err != nil {
 		return err
 	}
 	return writeFact(ctx, r.store, restoredSubject, restoreMark{})

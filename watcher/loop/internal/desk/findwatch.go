@@ -118,7 +118,7 @@ func (d *Desk) findNewestMatchingWatchInLane(h *lanes.State, is watchMatcher) (w
 			view.Acceptances = h.Ledger.Accepted.Of(rules.Deployment{Version: past.Version, Commit: past.Commit})
 			view.GitText, view.AwaitedPullRequest = h.Ledger.DescribeProposal(past.WatchSeq)
 			if h.OpenWatch == nil && i == len(h.Ledger.PastWatches)-1 {
-				view.LiveMismatch = h.Ledger.LiveMismatch
+				view.LiveMismatch = h.Ledger.Mismatch()
 			}
 			return view, true
 		}

@@ -57,10 +57,11 @@ func (t *Table) Snapshots(yield func(*Snapshot) bool) {
 
 // View shows the lane.
 func (l *Snapshot) View(disarmedReason string) watcher.LaneView {
+	live := l.Ledger.History().Expected()
 	view := watcher.LaneView{
-		Lane: l.ID, LiveVersion: l.Ledger.LiveVersion, IsLiveVersionUnwatched: l.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: l.Ledger.QuarantinedVersions, PastWatches: l.Ledger.PastWatches,
-		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(l.Ledger.History().Expected().Version), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(), Candidates: l.Candidates,
-		SuspendedReason: l.SuspendedReason, DamageReason: l.DamageReason, LiveMismatch: l.Ledger.LiveMismatch, LiveSince: l.Ledger.LiveSince, LastEntrySeq: l.LastEntrySeq,
+		Lane: l.ID, LiveVersion: live.Version, IsLiveVersionUnwatched: live.IsUnwatched, QuarantinedVersions: l.Ledger.QuarantinedVersions, PastWatches: l.Ledger.PastWatches,
+		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(live.Version), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(), Candidates: l.Candidates,
+		SuspendedReason: l.SuspendedReason, DamageReason: l.DamageReason, LiveMismatch: l.Ledger.Mismatch(), LiveSince: l.Ledger.LiveSince, LastEntrySeq: l.LastEntrySeq,
 		Proposals: l.Ledger.Proposals,
 	}
 	if l.OpenWatch != nil {
@@ -73,7 +74,7 @@ func (l *Snapshot) View(disarmedReason string) watcher.LaneView {
 // WatchView shows the open watch.
 func (l *Snapshot) WatchView(disarmedReason string) watcher.WatchView {
 	view := l.OpenWatch.ToView(l.ID)
-	view.LaneSuspendedReason, view.LiveMismatch, view.DisarmedReason = l.SuspendedReason, l.Ledger.LiveMismatch, disarmedReason
+	view.LaneSuspendedReason, view.LiveMismatch, view.DisarmedReason = l.SuspendedReason, l.Ledger.Mismatch(), disarmedReason
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
-	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -101,7 +100,7 @@ func findPodSymptom(spec rules.RuleSpec, e rules.Evaluation) string {
 	if spec.Kind != rules.KindPods {
 		return ""
 	}
-	return " " + cmp.Or(e.Symptom, phrase.FindPodSymptom(e.Reason))
+	return " " + e.Symptom
 }
 
 // findOnlyBadPart returns the route that fails ten times as often as any other, or "".

@@ -36,7 +36,7 @@ func TestAnAddedRuleHidesNoErrors(t *testing.T) {
 	past := loadRequests("1.0", 60, 60, 300, 0)
 	bad, good := past+loadRequests("1.1", 0, 20, 150, 150), past+loadRequests("1.1", 0, 20, 300, 0)
 	for name, c := range map[string]struct{ plan, script string }{
-		"a merging plan rolls back":    {autoOrAsk + queue + "merge_rules = true", bad + announce + "expect rollback 1.0"},
+		"a default rule rolls back":    {autoOrAsk + queue, bad + announce + "expect rollback 1.0"},
 		"another plan asks":            {autoOrAsk + queue, bad + announce + "expect ruling ask\n" + asks},
 		"silence is no answer":         {queue + "authority = [{ decide = 'ask', needs = { oncall = 1 }, within = '1m', silence = 'roll-back' }]", bad + announce + asks},
 		"no countdown begins":          {queue + "authority = [{ decide = 'veto', needs = { oncall = 1 }, within = '1m' }]", bad + announce + asks},

@@ -11,12 +11,12 @@ func TestPeoplePassAVersionEarly(t *testing.T) {
 		"it can still go back": {
 			replacedAt(0, failingBy(0.3).during(3, never)), allows, "advance 2m\nanswer ana pass\nadvance 14m\nexpect message \"no longer counts\" to=chat\nexpect rollback 1.0",
 		},
-		"no one may by default": {replacedAt(0), "", "advance 2m\nanswer ana pass refused"},
-		"before any data":                 {replacedAt(0), allows, "answer ana pass refused"},
-		"before it appears":               {replacedAt(5), allows + waitsForInstances, "advance 3m\nanswer ana pass refused\nadvance 4m\nanswer ana pass"},
-		"while it fails":                  {replacedAt(0, failingBy(0.1)), allows + "mode = 'notify'\n", "advance 1m\nanswer ana pass refused\nadvance 4m\nanswer ana pass refused"},
-		"while it fails in shadow":        {replacedAt(0, failingBy(0.1)), allows + "mode = 'shadow'\n", "advance 5m\nanswer ana pass refused"},
-		"while it is slow":                {replacedAt(0, slowerBy(4)), allows + "mode = 'notify'\n", "advance 5m\nanswer ana pass refused"},
+		"no one may by default":    {replacedAt(0), "", "advance 2m\nanswer ana pass refused"},
+		"before any data":          {replacedAt(0), allows, "answer ana pass refused"},
+		"before it appears":        {replacedAt(5), allows, "advance 3m\nanswer ana pass refused\nadvance 4m\nanswer ana pass"},
+		"while it fails":           {replacedAt(0, failingBy(0.1)), allows + "mode = 'notify'\n", "advance 1m\nanswer ana pass refused\nadvance 4m\nanswer ana pass refused"},
+		"while it fails in shadow": {replacedAt(0, failingBy(0.1)), allows + "mode = 'shadow'\n", "advance 5m\nanswer ana pass refused"},
+		"while it is slow":         {replacedAt(0, slowerBy(4)), allows + "mode = 'notify'\n", "advance 5m\nanswer ana pass refused"},
 		"with a written limit": {
 			replacedAt(0), allows + "[[rule]]\nkind = 'error-rate'\nmax = '2%'\n", "advance 2m\nanswer ana pass\nexpect outcome open",
 		},

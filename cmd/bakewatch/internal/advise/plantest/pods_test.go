@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
-	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/internal/testkit/testsize"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -78,7 +78,8 @@ func TestPassOnPodStateSaysThatRequestsWerentJudged(t *testing.T) {
 func TestBreachOfPodsHasItsSymptomInTheWordsOfOldJournals(t *testing.T) {
 	journal := runWithPod(t, "only-pods", "0x40\nannounce 1.1\nadvance 160s\nexpect rollback 1.0", 0)
 	e := journal[slices.IndexFunc(journal, func(e watcher.Entry) bool { return e.Ruling != nil })].Ruling.DecidingEvaluation()
-	if e.Symptom == "" || e.Symptom != phrase.FindPodSymptom(e.Reason) {
+	old := watcher.Entry{Ruling: &authority.Ruling{Evaluations: []rules.Evaluation{{Verdict: e.Verdict, Reason: e.Reason}}}}
+	if e.Symptom == "" || e.Symptom != old.WithFormerFactsFilled().Ruling.Evaluations[0].Symptom {
 		t.Errorf("the symptom of %q is %q", e.Reason, e.Symptom)
 	}
 }

@@ -85,7 +85,9 @@ func TestEachSearchFindsWhatItsWriterWrites(t *testing.T) {
 		t.Error("HasCommand or OffersDetails finds nothing in the messages")
 	}
 	withheld := slices.IndexFunc(all.entries, func(e watcher.Entry) bool { return e.Withheld != "" })
-	if withheld < 0 || phrase.FindWithheld(all.entries[withheld].Text) != all.entries[withheld].Withheld {
+	old := all.entries[max(withheld, 0)]
+	old.Withheld = ""
+	if withheld < 0 || old.WithFormerFactsFilled().Withheld != all.entries[withheld].Withheld {
 		t.Error("a pass in shadow mode doesn't say what was withheld, or not as old journals do")
 	}
 }

@@ -2,8 +2,6 @@ package plantest_test
 
 import "testing"
 
-const waitsForInstances = "wait_for_instances = true\n"
-
 // replacedAt is two instances of 1.0 that make way for two of 1.1.
 func replacedAt(minute float64, mishaps ...mishap) []process {
 	return relabelled(minute, "1.0", "1.1", mishaps...)
@@ -16,33 +14,33 @@ func relabelled(minute float64, before, after string, mishaps ...mishap) []proce
 func TestAnEarlyEventWaitsForItsInstances(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"healthy": {
-			replacedAt(5), waitsForInstances,
+			replacedAt(5), "",
 			"advance 4m\nexpect message \"hasn't appeared yet\" to=chat\nadvance 10m\nexpect outcome open\nadvance 4m\nexpect outcome passed\nexpect pages 0",
 		},
-		"broken": {replacedAt(5, failingBy(0.3)), waitsForInstances, "advance 5m\nexpect pages 0\nadvance 4m\nexpect rollback 1.0"},
+		"broken": {replacedAt(5, failingBy(0.3)), "", "advance 5m\nexpect pages 0\nadvance 4m\nexpect rollback 1.0"},
 		"an hour early": {
-			replacedAt(60), waitsForInstances,
+			replacedAt(60), "",
 			"advance 29m\nexpect pages 0\nadvance 2m\nexpect pages 1\nexpect no message \"Roll back\"\nadvance 42m\nexpect outcome passed\nexpect no rollback",
 		},
 		"it never comes": {
 			[]process{runs("1.0", longAgo, never)},
-			waitsForInstances + "roll_out = '10m'\n",
+			"roll_out = '10m'\n",
 			"advance 29m\nexpect outcome open\nexpect pages 1\nadvance 3m\nexpect outcome cancelled\nexpect no rollback",
 		},
 		"it never comes in shadow": {
-			[]process{runs("1.0", longAgo, never)}, waitsForInstances + "mode = 'shadow'\n", "advance 35m\nexpect message \"hasn't appeared 30m\" to=chat\nexpect pages 0",
+			[]process{runs("1.0", longAgo, never)}, "mode = 'shadow'\n", "advance 35m\nexpect message \"hasn't appeared 30m\" to=chat\nexpect pages 0",
 		},
 		"autoscaling comes between": {
-			append(replacedAt(12), runs("1.0", 2, 12)), waitsForInstances, "advance 21m\nexpect outcome open\nadvance 4m\nexpect outcome passed\nexpect pages 0",
+			append(replacedAt(12), runs("1.0", 2, 12)), "", "advance 21m\nexpect outcome open\nadvance 4m\nexpect outcome passed\nexpect pages 0",
 		},
 		"the old instances fail meanwhile": {
-			[]process{runs("1.0", longAgo, 12, failingBy(0.3).during(2, 12)), runs("1.1", 12, never)}, waitsForInstances, "advance 26m\nexpect outcome passed\nexpect no rollback",
+			[]process{runs("1.0", longAgo, 12, failingBy(0.3).during(2, 12)), runs("1.1", 12, never)}, "", "advance 26m\nexpect outcome passed\nexpect no rollback",
 		},
 		"without the key, the page offers no rollback": {
 			replacedAt(8), "", "advance 6m\nexpect message \"1.0 still serves\" to=pager\nexpect no message \"Roll back to\"\nexpect no message \"roll back to\"",
 		},
 		"a change of settings waits for no instance": {
-			replacedAt(0), waitsForInstances, "advance 12m\nexpect outcome passed\nannounce 1.1+config.7 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect pages 0",
+			replacedAt(0), "", "advance 12m\nexpect outcome passed\nannounce 1.1+config.7 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect pages 0",
 		},
 	})
 }
@@ -75,21 +73,21 @@ func TestAnAnnouncedVersionEndsNoWatchBeforeItAppears(t *testing.T) {
 	const next = "advance 2m\nannounce 1.2 by=eve service=shop"
 	breaksLater := replacedAt(0, failingBy(0.3).during(4, never))
 	runTimelines(t, map[string]timeline{
-		"the one that serves breaks": {breaksLater, waitsForInstances, next + "\nadvance 14m\nexpect message \"1.1\" topic=decided"},
+		"the one that serves breaks": {breaksLater, "", next + "\nadvance 14m\nexpect message \"1.1\" topic=decided"},
 		"a job fails before any change": {
-			replacedAt(0), waitsForInstances, next + " step=started\nadvance 1m\nannounce 1.2 service=shop step=failed\nadvance 10m\nexpect outcome passed\nexpect pages 0\nexpect no rollback",
+			replacedAt(0), "", next + " step=started\nadvance 1m\nannounce 1.2 service=shop step=failed\nadvance 10m\nexpect outcome passed\nexpect pages 0\nexpect no rollback",
 		},
 		"a job fails halfway": {
-			append(replacedAt(0), runs("1.2", 3, never, failingBy(1))), waitsForInstances,
+			append(replacedAt(0), runs("1.2", 3, never, failingBy(1))), "",
 			next + " step=started\nadvance 2m\nannounce 1.2 service=shop step=failed\nadvance 6m\nexpect message \"1.2\" topic=decided",
 		},
 		"two come before the first arrives": {
 			[]process{runs("1.0", longAgo, 5), runs("1.1", 5, 9), runs("1.2", 9, never, failingBy(0.3))},
-			waitsForInstances,
+			"",
 			next + "\nadvance 7m\nexpect pages 0\nadvance 5m\nexpect message \"1.2\" topic=decided",
 		},
 		"the first never arrives": {
-			relabelled(6, "1.0", "1.2", failingBy(0.3)), waitsForInstances, next + "\nadvance 4m\nexpect pages 0\nadvance 5m\nexpect rollback 1.0",
+			relabelled(6, "1.0", "1.2", failingBy(0.3)), "", next + "\nadvance 4m\nexpect pages 0\nadvance 5m\nexpect rollback 1.0",
 		},
 	})
 }
@@ -117,7 +115,7 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 		},
 		"a restart before an announced start is no rollout": {
 			[]process{runs("0.1.0", longAgo, 0), runs("0.1.0", 0, 40), runs("0.1.0", 40, 50, failingBy(0.4)), runs("0.1.0", 50, never)},
-			waitsForInstances,
+			"",
 			"advance 48m\nannounce 1.2 by=eve service=shop step=started\nadvance 14m\nexpect no rollback",
 		},
 		"a restart shortly before the first release": {
@@ -125,7 +123,7 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 			"", "announce 2.0 by=eve service=cart\nadvance 12m\nexpect no message \"stays at\"",
 		},
 		"a restart with the last release's label is no deployment": {
-			relabelled(0, "1.0", "1.0"), waitsForInstances, "advance 25m\nexpect outcome open\nexpect no message \"stays at\"",
+			relabelled(0, "1.0", "1.0"), "", "advance 25m\nexpect outcome open\nexpect no message \"stays at\"",
 		},
 	})
 }
@@ -136,26 +134,24 @@ func TestALabelThatChangesWasNoConstant(t *testing.T) {
 		return append(replacedAt(0), process{"cart", "0.9", longAgo, restart, nil}, process{"cart", "0.9", restart, release, nil}, process{"cart", label, release, never, mishaps})
 	}
 	const (
-		edition  = "edition = '2027'\n"
 		announce = "announce 2.0 by=eve service=cart\n"
 		goesBack = "\nexpect rollback 0.9\nexpect no message \"It stays live\""
 	)
 	runTimelines(t, map[string]timeline{
-		"broken":                        {cart(-3, 2, "2.0", failingBy(0.3)), edition, announce + "advance 6m" + goesBack},
-		"broken, without the edition":   {cart(-3, 2, "2.0", failingBy(0.3)), "", announce + "advance 6m" + goesBack},
-		"broken, and much later":        {cart(-10, 9, "2.0", failingBy(0.3)), edition, announce + "advance 13m" + goesBack},
-		"above a written limit":         {cart(-3, 2, "2.0", failingBy(0.08)), edition + "[[rule]]\nkind = 'error-rate'\nmax = '2%'\n", announce + "advance 8m" + goesBack},
-		"the restart follows the event": {cart(1, 5, "2.0", failingBy(0.3)), edition, announce + "advance 9m" + goesBack},
-		"in another spelling":           {cart(-3, 2, "v2.0", failingBy(0.3)), edition, announce + "advance 6m" + goesBack},
+		"broken":                        {cart(-3, 2, "2.0", failingBy(0.3)), "", announce + "advance 6m" + goesBack},
+		"broken, and much later":        {cart(-10, 9, "2.0", failingBy(0.3)), "", announce + "advance 13m" + goesBack},
+		"above a written limit":         {cart(-3, 2, "2.0", failingBy(0.08)), "[[rule]]\nkind = 'error-rate'\nmax = '2%'\n", announce + "advance 8m" + goesBack},
+		"the restart follows the event": {cart(1, 5, "2.0", failingBy(0.3)), "", announce + "advance 9m" + goesBack},
+		"in another spelling":           {cart(-3, 2, "v2.0", failingBy(0.3)), "", announce + "advance 6m" + goesBack},
 		"under another name": {
-			cart(-3, 2, "1.0", failingBy(0.3)), edition, "announce 4f9c2ab by=eve service=cart\nadvance 7m\nexpect ruling ask\nexpect no rollback",
+			cart(-3, 2, "1.0", failingBy(0.3)), "", "announce 4f9c2ab by=eve service=cart\nadvance 7m\nexpect ruling ask\nexpect no rollback",
 		},
 		"a real constant stays beside a passing stranger": {
-			append(relabelled(0, "0.1.0", "0.1.0"), runs("debug", 4, 6, mishap{from: longAgo, until: never, isIdle: true})), edition,
+			append(relabelled(0, "0.1.0", "0.1.0"), runs("debug", 4, 6, mishap{from: longAgo, until: never, isIdle: true})), "",
 			"advance 14m\nexpect outcome passed\nexpect pages 0\nexpect no message \"after all\"",
 		},
 		"healthy: its bake begins when it comes": {
-			cart(-3, 6, "2.0"), edition,
+			cart(-3, 6, "2.0"), "",
 			announce + "advance 14m\nexpect message \"has changed after all\" to=chat\nexpect outcome open\nadvance 6m\nexpect outcome passed\nexpect pages 0",
 		},
 	})

@@ -46,11 +46,13 @@ func TestOfflineForecastSaysWhatItDependsOn(t *testing.T) {
 			`^would only be reported, for now\|Once a good version has passed its bake, a bad one would be rolled back\..*--previous.*\|live = `,
 		},
 		"there is no executor":    {func(w *world) { w.daemon, w.plan["rollback"] = table{groupLine}, nil }, `^would only be reported\|Still.*\|executor\.deployer = `},
-		"errors are not listed":   {listRule(`kind = "instances"`), `^would be rolled back if people agree\|Rule error-rate asks at most.*\|merge_rules = true$`},
+		"errors are not listed":   {listRule(`kind = "instances"`), `^would be rolled back\|\|Prometheus having data for rule error-rate`},
 		"errors are switched off": {listRule(`kind = "error-rate"`, "enabled = false"), `^would stay live, because no rule counts.*\|kind = "error-rate"$`},
-		"a query may see errors":  {listRule(`kind = "query"`, `expr = "sum(failures)"`, "max = 1"), `if people agree\|.*whether it breaches rule query`},
-		"errors need a control":   {listRule(`kind = "error-rate"`, `compare_to = ["previous"]`), `data for compare_to`},
-		"the event chooses":       {func(w *world) { w.plan["authority"][0].set(`labels = { risk = "low" }`) }, `if people agree\|.*labels that the event names`},
+		"a query may see errors": {func(w *world) {
+			w.plan["rule"] = []table{{`kind = "error-rate"`, "enabled = false"}, {`kind = "query"`, `expr = "sum(failures)"`, "max = 1"}}
+		}, `^would be rolled back\|.*whether it breaches rule query`},
+		"errors need a control": {listRule(`kind = "error-rate"`, `compare_to = ["previous"]`), `data for compare_to`},
+		"the event chooses":     {func(w *world) { w.plan["authority"][0].set(`labels = { risk = "low" }`) }, `if people agree\|.*labels that the event names`},
 	} {
 		w := newProtectedWorld()
 		w.daemon.set(`executor.deployer = { use = "exec", command = ["/bin/sh"] }`)

@@ -50,8 +50,8 @@ func drawSite(t *testing.T, random *rand.Rand) *site {
 	}
 	s := &site{T: t, hasLabel: random.IntN(3) > 0, tellsLive: random.IntN(2) > 0, statusLabel: mostly("code", "code", "code", "status")}
 	w := newProtectedWorld()
-	w.daemon = append(w.daemon, mostly("", `policy = [{ most = "ask" }]`, `new_rules = "notify"`, "shadow = true"))
-	top := table{`interval = "1m"`, `bake = "10m"`, mostly(`mode = "enforce"`, "", `mode = "shadow"`), mostly("", "discover = false", "implicit_rules = false"), mostly("", "merge_rules = true")}
+	w.daemon = append(w.daemon, mostly("", `policy = [{ most = "ask" }]`, "", "shadow = true"))
+	top := table{`interval = "1m"`, `bake = "10m"`, mostly(`mode = "enforce"`, "", `mode = "shadow"`), mostly("", "discover = false", "implicit_rules = false")}
 	top = append(top, mostly(`budget = "1 in 24h"`, ""))
 	if s.hasLabel {
 		top.set(`select.version = "version"`)

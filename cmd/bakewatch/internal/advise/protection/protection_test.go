@@ -119,7 +119,7 @@ func drawWorld(random *rand.Rand) (world, rules.Power) {
 		most = rules.PowerAsk
 	}
 	w := world{disarmed: pick("", "moving"), target: pick("", "1"), daemon: table{
-		pick("", executorLine, executorLine), pick("", groupLine), pick("", "", "shadow = true"), pick("", "", `new_rules = "notify"`), fmt.Sprintf("policy = [{ most = %q }]", most),
+		pick("", executorLine, executorLine), pick("", groupLine), pick("", "", "shadow = true"), fmt.Sprintf("policy = [{ most = %q }]", most),
 	}}
 	draw := func() layer {
 		l := layer{"": {{pick(modes...)}}}

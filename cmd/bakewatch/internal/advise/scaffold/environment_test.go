@@ -21,8 +21,8 @@ func TestNewPlanNamesTheEnvironmentOfItsSeries(t *testing.T) {
 		f.writeFile("bakewatch.toml", c.daemon+"\n"+testDaemonFile)
 		f.addSeries(`http_requests_total{code="200", ` + c.labels + `}`)
 		expectText(t, formatResults(f.runInit()), "live = ", "--previous")
-		if plan := f.loadPlans()[0]; !slices.Equal(plan.CoveredEnvironments, []string{c.want}) || !plan.MergesRules {
-			t.Errorf("%+v: environments = %v, merge_rules = %v", c, plan.CoveredEnvironments, plan.MergesRules)
+		if plan := f.loadPlans()[0]; !slices.Equal(plan.CoveredEnvironments, []string{c.want}) {
+			t.Errorf("%+v: environments = %v", c, plan.CoveredEnvironments)
 		}
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/internal/judge"
-	"github.com/bakewatch/bakewatch/internal/planorigin"
 	_ "github.com/bakewatch/bakewatch/internal/testkit/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
@@ -166,7 +165,7 @@ func (f *initFixture) loadPlans() []rules.Plan {
 		f.t.Fatal(problems)
 	}
 	for _, p := range plans {
-		isOfInit := slices.ContainsFunc(p.Origin.Sources, func(s planorigin.Source) bool { return slices.Contains(s.Keys, "edition") })
+		isOfInit := strings.Contains(f.readFile(p.File), "# From bakewatch init")
 		if notes := livecheck.NoteSurprises(p); isOfInit && len(notes) > 0 {
 			f.t.Errorf("%s: %+v", p.Service, notes)
 		}

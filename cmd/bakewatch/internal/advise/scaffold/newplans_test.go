@@ -104,7 +104,7 @@ func TestNewPlans(t *testing.T) {
 			"", `
 			http_requests_total{job="shop",code="de",statusCode="200"}
 			http_request_duration_seconds_bucket{job="shop",le="+Inf"}`,
-			[]string{`errors = 'http_requests_total{statusCode=~"5.."}'`, `edition = "2027"`, "!enabled"},
+			[]string{`errors = 'http_requests_total{statusCode=~"5.."}'`, "!edition", "!enabled"},
 		},
 		"the status is a word": {
 			"", `http_requests_total{job="shop",status="success"}`,

@@ -221,11 +221,10 @@ func TestASPNETsOwnMeterIsPreferredAndItsLackIsNoted(t *testing.T) {
 	t.Parallel()
 	const counter = "http_requests_received_total{code=\"200\"} 9\nhttp_request_duration_seconds_count 9\nhttp_request_duration_seconds_sum 1\n"
 	f := newInitFixture(t)
-	f.writeFile("bakewatch.toml", "new_rules = 'shadow'\n"+testDaemonFile)
 	f.addTarget("bare", counter, 40)
 	f.addTarget("metered", counter+`microsoft_aspnetcore_hosting_http_server_request_duration_count{http_response_status_code="200"} 9`, 40)
 	expectText(t, formatResults(f.runInit())+f.readFile("plans/bare.toml"), "bare: created: aspnet,", "metered: created: aspnet-hosting,", "An unhandled exception")
 	expectText(t, f.checkLive(), "an unhandled exception may count as a success")
 	added, _ := f.loadPlans()[0].FindRule("exceptions")
-	expectText(t, added.EnforcementMode.String(), "shadow")
+	expectText(t, added.EnforcementMode.String(), "notify")
 }

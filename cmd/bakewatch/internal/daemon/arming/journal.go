@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/bakewatch/bakewatch/internal/disarm"
-	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -38,12 +37,8 @@ func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]disa
 		case c == nil || entries[i].Partition != partition:
 		case c.DisarmedReason == "":
 			delete(orders, c.Service)
-		case c.Stored != nil:
+		case c.Stored != nil: // the local file is no order, and only hides one
 			orders[c.Service] = *c.Stored
-		case phrase.IsDisarmByFile(c.DisarmedReason):
-			// The file is no order, and only hides one.
-		default:
-			orders[c.Service] = disarm.ParseOrder(c.DisarmedReason, entries[i].At)
 		}
 	}
 	return orders

@@ -172,7 +172,7 @@ func (s *Switch) readOrders(ctx context.Context) (map[string]disarm.Order, error
 }
 
 // readReasonFromDisarmFile reads the file at every call, so that it works at once in an emergency. Journals have its
-// words, and phrase.IsDisarmByFile knows them.
+// words, and disarm.ParseOrder knows them.
 func (s *Switch) readReasonFromDisarmFile() (string, bool) {
 	if s.disarmFilePath == "" {
 		return "", false

@@ -157,12 +157,16 @@ func TestJournalBringsBackOrdersOfEveryVersionButNotTheFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	unreadable := New(nil, t.TempDir(), clock.New(), nil, nil)
-	got := foldDisarmOrders([]watcher.Entry{
+	entries := []watcher.Entry{
 		{ArmingChange: &watcher.ArmingChange{Service: "*", DisarmedReason: s.DisarmReason("till")}},
 		{ArmingChange: &watcher.ArmingChange{Service: "*", DisarmedReason: unreadable.DisarmReason("till")}},
 		{ArmingChange: &watcher.ArmingChange{Service: "old", DisarmedReason: order.String()}, At: now},
 		{ArmingChange: &watcher.ArmingChange{Service: "team pay", DisarmedReason: "in other words", Stored: &order}},
-	}, "")
+	}
+	for i, e := range entries {
+		entries[i] = e.WithFormerFactsFilled()
+	}
+	got := foldDisarmOrders(entries, "")
 	if len(got) != 2 || got["team pay"] != order || got["old"].String() != order.String() || got["old"].DisarmedBy != "ana" || got["old"].ExpiresAt.IsZero() {
 		t.Errorf("got %+v", got)
 	}

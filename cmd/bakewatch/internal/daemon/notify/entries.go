@@ -214,6 +214,9 @@ func notificationChannelsOfWatch(now *settings.Snapshot, history []watcher.Entry
 	if len(history) == 1 && (history[0].NoteTopic == watcher.NoteTopicStoreDamaged || history[0].NoteTopic == watcher.NoteTopicStoreRestored) {
 		return messages.ChannelsForStoreDamage(history[0].DamagedServices, now.DaemonConfig.ChannelsForMessagesWithoutPlan, now.PlansInForce)
 	}
+	if len(history) == 1 && history[0].NoteTopic == watcher.NoteTopicDefaultsChanged { // it concerns every team
+		return messages.ChannelsForStoreDamage([]string{watcher.AllServicesWildcard}, now.DaemonConfig.ChannelsForMessagesWithoutPlan, now.PlansInForce)
+	}
 	plan := messages.PlanFromEntries(history)
 	if plan == nil {
 		return now.DaemonConfig.ChannelsForMessagesWithoutPlan

@@ -22,11 +22,14 @@ import (
 type schemaNode struct {
 	Properties           map[string]schemaNode
 	AdditionalProperties json.RawMessage
+	Deprecated           bool // the loader drops it
 }
 
 func (n schemaNode) listKeys(at key) (keys []key) {
 	for name, below := range n.Properties {
-		keys = append(keys, below.listKeys(append(slices.Clip(at), name))...)
+		if !below.Deprecated {
+			keys = append(keys, below.listKeys(append(slices.Clip(at), name))...)
+		}
 	}
 	var named schemaNode
 	if json.Unmarshal(n.AdditionalProperties, &named) == nil {

@@ -63,7 +63,7 @@ func TestEachWorkloadHasOnePlanOrAReason(t *testing.T) {
 		if !slices.Equal(f.Unprotected, want) || len(f.Plans) != 1 {
 			f.t.Fatalf("got %d plans and %q", len(f.Plans), f.Unprotected)
 		}
-		if r := f.Plans[0].Rollbacks[0]; *r.IsDeploymentReversible || fmt.Sprint(r.ExecutorOptions) != "map[namespace:shop rollout:web]" {
+		if r := f.Plans[0].Rollbacks[0]; *r.IsDeploymentReversible || fmt.Sprint(r.ExecutorOptions) != "map[namespace:shop restore_configmaps:true rollout:web]" {
 			f.t.Errorf("got the rollback %+v", r)
 		}
 	})

@@ -138,7 +138,7 @@ func expectSameWorkload(t rapid.TB, files configs.LoadedConfig, annotation strin
 
 var annotationLines = []string{
 	"bake = '1h'", "bake = 1", "[[rule]]", "[rule]", "rule = 1", "kind = 'latency'", "kind = 'query'", "name = 'error-rate'", "max = '2s'", "max = '5%'", "enabled = false",
-	"merge_rules = false", "owner = 'pay'", "[select]", "pods = 'x'", "[[rollback]]", "use = 'cluster'", "[[authority]]", "decide = 'auto'", "[links]", "a = 'https://a'", "=",
+	"implicit_rules = false", "owner = 'pay'", "[select]", "pods = 'x'", "[[rollback]]", "use = 'cluster'", "[[authority]]", "decide = 'auto'", "[links]", "a = 'https://a'", "=",
 }
 
 func TestNoAnnotationTakesNameMetricsOrRollback(t *testing.T) {
