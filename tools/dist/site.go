@@ -22,12 +22,6 @@ const (
 	navigationPage = "docs/README.md"
 )
 
-// movedPages only link to their new places. Released programs and the files that they wrote name them.
-var movedPages = []string{
-	"docs/backup.md", "docs/gitops.md", "docs/limits.md", "docs/logs.md", "docs/measurements.md",
-	"docs/operations.md", "docs/plan-reference.md", "docs/plans.md", "docs/replay.md", "docs/test.md", "docs/try.md",
-}
-
 // navigationLinePattern matches a heading of the navigation, or an item with its indentation, title and link.
 var navigationLinePattern = regexp.MustCompile(`(?m)^(?:## (.*)|( *)- \[(.*)\]\((.*)\))$`)
 
@@ -91,9 +85,7 @@ func arrangeSite(manual tree) (sources tree, unlisted []string, err error) {
 		if path.Ext(name) == ".md" {
 			f.data = []byte(relink(manual, name, sources))
 		}
-		if !slices.Contains(movedPages, name) {
-			sources[nameInSite(name)] = f
-		}
+		sources[nameInSite(name)] = f
 	}
 	summary, listed := renderNavigation(manual[navigationPage])
 	summary += "\n# More\n\n- [Other pages]()\n"

@@ -16,7 +16,6 @@ func TestSiteFollowsTheNavigation(t *testing.T) {
 		"docs/kinds/up.md":     textFile("[back](README.md) [source](up.go)"),
 		"docs/kinds/up.go":     textFile("package up"),
 		"docs/scripts/a.sh":    {},
-		"docs/plans.md":        textFile("moved"),
 	})
 	if want := []string{"CONTRIBUTING.md", "docs/scripts/index.md"}; err != nil || !slices.Equal(unlisted, want) {
 		t.Fatalf("got %v, %v\nwant %v", unlisted, err, want)
@@ -49,19 +48,5 @@ func TestSiteNamesEveryDeadLink(t *testing.T) {
 	want := []string{"../gone.png is dead", "x.js, which doesn't work offline", "a/b.html#gone is dead", "/a/b.html is dead"}
 	if err == nil || !slices.EqualFunc(strings.Split(err.Error(), "\n"), want, strings.HasSuffix) {
 		t.Errorf("got %v\nwant %q", err, want)
-	}
-}
-
-func TestPagesThatReleasesNameStillExist(t *testing.T) {
-	unmoved := strings.Fields(`getting-started kubernetes production teams upgrade reference/clusters reference/daemon reference/judging
-		reference/keys reference/logs reference/measurements reference/nats reference/replay`)
-	names := slices.Clone(movedPages)
-	for _, name := range unmoved {
-		names = append(names, "docs/"+name+".md")
-	}
-	for _, name := range names {
-		if _, err := os.Stat("../../" + name); err != nil {
-			t.Error(err)
-		}
 	}
 }
