@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"encoding/json"
-	"fmt"
 	"log/slog"
 	"maps"
 	"strings"
@@ -12,20 +11,22 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/year"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/exec"
 	"github.com/bakewatch/bakewatch/integrations/log"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher"
 )
 
 func TestAYearExpiresWithoutTakingALedgerOrADisarm(t *testing.T) {
 	t.Parallel()
 	ctx, folder := t.Context(), t.TempDir()
-	expectNoErrors(t, year.Fleet{Services: 6, Deployments: 60, Seed: 179, EndsAt: time.Now()}.WriteStore(ctx, folder))
+	// The retention outlasts open watches, but this test's doesn't. A watch that is being rolled back can't be
+	// cancelled, so all get the time to end, and to have their later looks.
+	const quiet = 5 * time.Hour
+	fleet := year.Fleet{Services: 6, Deployments: 60, Seed: 179, EndsAt: time.Now().Add(-quiet), QuietFor: quiet}
+	expectNoErrors(t, fleet.WriteStore(ctx, folder))
 	cfg := loadTestDaemonConfigFile(t, newUnloadedTestConfig(folder, configs.ComponentCatalog{
 		ChannelKinds: []rules.ComponentKind{log.NewChannelKind()}, ExecutorKinds: []rules.ComponentKind{exec.NewExecutorKind()},
 		NewCommonChannelOptions: func() rules.ComponentOptions { return &actions.CommonChannelOptions{} },
@@ -45,8 +46,8 @@ func TestAYearExpiresWithoutTakingALedgerOrADisarm(t *testing.T) {
 	}
 	owner := d.role.owner.Load()
 	for _, l := range must(owner.ListLanes(ctx))(t) {
-		if l.OpenWatch != nil { // the retention outlasts those, but this test's doesn't
-			must(owner.CancelWatch(ctx, watcher.WatchRef{NumberEventIDOrService: fmt.Sprint(l.OpenWatch.WatchSeq)}, authority.NewClaimedLocalNameProof("ana"), "a test"))(t)
+		if l.OpenWatch != nil {
+			t.Fatalf("the watch of %s is still %s in the year that ends at %s", l.Lane, l.OpenWatch.Phase, fleet.EndsAt)
 		}
 	}
 	expectNoErrors(t, d.rollbackSwitch.DisarmServiceOrAll(ctx, "pay-api", "ana", "a freeze", time.Hour))

@@ -19,6 +19,9 @@ type Fleet struct {
 	Services, Deployments int
 	Seed                  uint64
 	EndsAt                time.Time
+	// QuietFor is how long the journal goes on after EndsAt, without deployments. Without it, the last watches are
+	// still open, in any phase: the weekday and hour of EndsAt change what the seed draws.
+	QuietFor time.Duration
 }
 
 var (

@@ -83,7 +83,7 @@ func (f Fleet) WriteJournal(ctx context.Context, dir string, journal watcher.Jou
 			return err
 		}
 	}
-	return errors.Join(p.playUntil(ctx, f.EndsAt), f.removeRetiredPlans(dir))
+	return errors.Join(p.playUntil(ctx, f.EndsAt.Add(f.QuietFor)), f.removeRetiredPlans(dir))
 }
 
 // player stops the clock only where something can happen, because rules catch up much faster than they run.
