@@ -28,7 +28,7 @@ type configCheckOptions struct {
 	daemonConfigFile             string
 	explainPlans, failOnWarnings bool
 	isOffline, isLive            bool
-	showsAllNotes                bool
+	showsAllNotes, isOnlyStart   bool
 	format, namespace, edition   string
 	event                        eventCheckOptions
 }
@@ -67,6 +67,9 @@ one line, and warnings and errors are shown in full. To see all that was found o
 			if c.edition != "" && c.edition != "2027" {
 				return newUsageError("there is only one set of defaults: leave out --edition")
 			}
+			if c.isOnlyStart {
+				return checkStart(cmd, args, c)
+			}
 			if c.format == "text" {
 				c.format = string(p.outputFormat)
 			}
@@ -87,6 +90,7 @@ one line, and warnings and errors are shown in full. To see all that was found o
 	cmd.Flags().StringVar(&c.edition, "edition", "", "no effect")
 	_ = cmd.Flags().MarkHidden("edition") // fails only for an unknown flag
 	c.event.addFlags(cmd)
+	cmd.Flags().BoolVar(&c.isOnlyStart, "start", false, "only say whether the daemon would start with the config file, whatever its plans")
 	return cmd
 }
 

@@ -23,6 +23,12 @@ func (e hostError) Unwrap() error { return e.error }
 // errEmptyFile may be a placeholder: a pipeline without the secrets needs one to pass check --strict.
 var errEmptyFile = errors.New("the file is empty")
 
+// The daemon may well have these: its own variables, and a pipe that only it should read.
+var (
+	errUnsetVariable  = errors.New("the environment variable is not set")
+	errNotRegularFile = errors.New("it is not a regular file")
+)
+
 func isOfHost(err error) bool {
 	_, isMarked := errors.AsType[hostError](err)
 	return isMarked || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
@@ -55,6 +61,25 @@ func Check(file *configs.DaemonConfig) (warnings, notes configs.Problems) {
 	return warnings.SortedWithoutDuplicates(), notes.SortedWithoutDuplicates()
 }
 
+// CheckStartWithoutEnvironment is Set.CheckStart for a process that sees the daemon's files, but not its environment
+// variables. It leaves out the sections that depend on those, such as a cluster that KUBECONFIG may name.
+func CheckStartWithoutEnvironment(file *configs.DaemonConfig) error {
+	set := Set{}
+	for section, build := range (Builder{Log: slog.New(slog.DiscardHandler)}).listSections(file) {
+		missing := checkInputs(file, section)
+		if errors.Is(missing, errUnsetVariable) || errors.Is(missing, errNotRegularFile) {
+			continue
+		}
+		c := build()
+		if _, isMarked := errors.AsType[hostError](c.Err); c.Err == nil || isMarked {
+			continue
+		}
+		c.Err = cmp.Or(missing, c.Err) // as in DescribeFailure
+		set[section] = c
+	}
+	return set.CheckStart()
+}
+
 // DescribeFailure says why a section failed. It leaves out the name of a missing file or variable, because people put
 // secrets there by mistake.
 func (s Set) DescribeFailure(file *configs.DaemonConfig, section Section) string {
@@ -81,7 +106,7 @@ func checkInput(folder, key string, value any) error {
 		return empty
 	case string:
 		if value != "" && (key == "env" || strings.HasSuffix(key, "_env")) && os.Getenv(value) == "" {
-			return fmt.Errorf("%s: the environment variable is not set", key)
+			return fmt.Errorf("%s: %w", key, errUnsetVariable)
 		}
 		if value != "" && strings.HasSuffix(key, "_file") {
 			return checkFile(folder, key, value)
@@ -99,7 +124,7 @@ func checkFile(folder, key, name string) error {
 		return fmt.Errorf("%s: %w", key, errors.Unwrap(err))
 	}
 	if !info.Mode().IsRegular() { // reading a pipe would wait, or take the daemon's secret
-		return fmt.Errorf("%s: it is not a regular file", key)
+		return fmt.Errorf("%s: %w", key, errNotRegularFile)
 	}
 	if info.Size() == 0 {
 		return fmt.Errorf("%s: %w", key, errEmptyFile)
