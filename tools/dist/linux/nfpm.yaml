@@ -38,4 +38,4 @@ scripts:
 
 deb: { predepends: [passwd] }
 overrides:
-  rpm: { depends: [/usr/sbin/useradd] }
+  rpm: { depends: [/usr/sbin/useradd, /usr/bin/setpriv] } # on Debian, setpriv is essential

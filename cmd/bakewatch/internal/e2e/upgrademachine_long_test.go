@@ -104,7 +104,7 @@ func newScratchMachine(t *testing.T, r builtRelease, unitFolder string) *scratch
 func (m *scratchMachine) restartIfAsked() {
 	for _, call := range readTestFileLines(m.t, m.root, "systemctl.log") {
 		switch strings.TrimSuffix(call, ".service") {
-		case "daemon-reload":
+		case "daemon-reload", "show --property MainPID --value bakewatch":
 		case "restart bakewatch":
 			m.restart()
 		case "try-restart bakewatch":
