@@ -7,8 +7,6 @@ namespaces: []
 clusterWide: false
 # Protect only workloads with these labels.
 workloadLabels: {}
-# The year of the defaults: see docs/reference/editions.md. Set "2027" in a new installation. Without it, they are those of 2026.
-edition: ""
 # shadow only records, notify says what Bakewatch would do, enforce rolls back.
 mode: notify
 # Start one old pod when in doubt: see docs/kubernetes.md. It sets control in the default template's rollback, and rbac.control.
@@ -38,7 +36,7 @@ persistence:
   size: 5Gi
   storageClass: ""
   existingClaim: ""
-  folder: nats   # of the store, on the volume. A restore makes a new one.
+  folder: ""   # of the store, on the volume. A restore makes a new one. Empty: the one in use, or nats at first.
 
 # An external NATS with JetStream, instead of the embedded one.
 nats:

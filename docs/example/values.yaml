@@ -1,5 +1,4 @@
 # The snippets of docs/kubernetes.md and docs/teams.md in one file, with Argo CD instead of Flux. Keep what you need.
-edition: "2027"
 namespaces: [shop]
 mode: enforce
 prometheus: http://prometheus-operated.monitoring:9090

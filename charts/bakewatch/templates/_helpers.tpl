@@ -17,7 +17,7 @@ app.kubernetes.io/name: bakewatch, app.kubernetes.io/instance: {{ quote .Release
 {{- splitList "@" $image | first | regexFind ":[^:/]+$" | trimPrefix ":" | default (contains "@" $image | ternary "" "latest") }}
 {{- end }}
 
-{{- /* The version is the image's, because old values can name an old image. */}}
+{{- /* The version is the image's, which may differ from the chart's. */}}
 {{- define "bakewatch.versionLabels" -}}
 app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.AppVersion | replace "+" "_" | trunc 63 | trimAll "-_." | quote }}
 {{- with .Chart.Annotations.revision }}, bakewatch.dev/chart-revision: {{ quote . }}{{ end }}
@@ -33,7 +33,7 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
 {{- end }}
 
 {{- define "bakewatch.store" -}}
-/var/lib/bakewatch/{{ .Values.persistence.folder | default "nats" }}
+/var/lib/bakewatch/{{ include "bakewatch.folder" . }}
 {{- end }}
 
 {{- /* OpenShift gives each namespace a range of groups, and refuses others. */}}
@@ -62,7 +62,6 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
 {{- $c := dict }}
 {{- include "bakewatch.parse" (dict "root" . "name" "files/bakewatch.toml" "text" (.Files.Get "files/bakewatch.toml") "into" $c) }}
 {{- $_ := set $c.template.default "mode" $v.mode }}
-{{- with $v.edition }}{{ $_ = set $c "edition" (toString .) }}{{ end }}
 {{- if and $v.existingSecret (not $v.existingPipelineToken) }}{{ $_ = unset $c.events "pipeline-token" }}{{ end }}
 {{- with $v.namespaces }}
   {{- $_ = set $c.events.cluster "namespaces" . }}
@@ -94,6 +93,7 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
 {{- $last := dict }}
 {{- include "bakewatch.parse" (dict "root" . "name" "config" "text" $v.config "into" $last) }}
 {{- $own = mustMergeOverwrite $own $last }}
+{{- include "bakewatch.refuseSettledValues" $own }}
 {{- if dig "nats" "url" "" $own }}{{ fail "config: set the value nats.url instead of url in [nats]" }}{{ end }}
 {{- /* A group has either people or a schedule, so yours replaces the chart's. */}}
 {{- if dig "group" "oncall" "schedule" "" $own }}{{ $_ = unset $c.group "oncall" }}{{ end }}

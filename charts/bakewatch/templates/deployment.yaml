@@ -1,3 +1,4 @@
+{{- include "bakewatch.refuseOldImage" . }}
 {{- $v := .Values }}
 {{- $name := include "bakewatch.name" . }}
 {{- $labels := include "bakewatch.labels" . }}
@@ -11,7 +12,11 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: { {{- $labels -}} }
-  annotations: {bakewatch.dev/watch: "false"}
+  annotations:
+    bakewatch.dev/watch: "false"
+    # The next upgrade reads these. Under bakewatch.dev/, they would count as misspelt.
+    chart.bakewatch.dev/version: {{ quote .Chart.AppVersion }}
+    chart.bakewatch.dev/former-folders: {{ include "bakewatch.formerFolders" . | quote }}
 spec:
   replicas: {{ if $hasStandby }}2{{ else }}1{{ end }}
   {{- if $v.nats.url }}

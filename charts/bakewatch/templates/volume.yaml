@@ -5,7 +5,9 @@ metadata:
   name: {{ include "bakewatch.name" . }}
   namespace: {{ quote .Release.Namespace }}
   labels: { {{- include "bakewatch.labels" . -}} }
-  annotations: {helm.sh/resource-policy: keep}   # nothing can recreate the journal
+  annotations:
+    helm.sh/resource-policy: keep   # nothing can recreate the journal
+    chart.bakewatch.dev/folder: {{ include "bakewatch.folder" . | quote }}
 spec:
   accessModes: [ReadWriteOnce]
   {{- with .Values.persistence.storageClass }}

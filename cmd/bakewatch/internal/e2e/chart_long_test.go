@@ -274,15 +274,6 @@ func TestChartBindsATeamToItsFolder(t *testing.T) {
 	}
 }
 
-func TestChartWritesAnEditionOnlyIfItIsGivenOne(t *testing.T) {
-	t.Parallel()
-	for values, want := range map[string]string{"": "", "edition: 2027": "2027", `edition: "2027"`: "2027"} {
-		if got := loadConfigOfChart(t, leastValues+values).Edition; string(got) != want {
-			t.Errorf("%q: the edition is %q", values, string(got))
-		}
-	}
-}
-
 func TestChartKeepsValuesAsTextAndMergesConfig(t *testing.T) {
 	t.Parallel()
 	d := loadConfigOfChart(t, leastValues+`
