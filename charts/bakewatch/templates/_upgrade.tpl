@@ -50,22 +50,26 @@
 {{- $version := .Chart.AppVersion }}
 {{- $tag := include "bakewatch.imageTag" . | trimPrefix "v" }}
 {{- $advice := printf "Push the image of %s under its own tag, remove image from your values file, and add --set image=REPOSITORY:%[1]s" $version }}
+{{- $installed := include "bakewatch.installed" . | fromJson }}
+{{- /* An image that was first installed with this very chart is no leftover, and the notes warn of it. Without a cluster,
+even a list is empty, and no one may see the notes. */}}
+{{- $isFirst := and (not $installed.image) (lookup "apps/v1" "Deployment" .Release.Namespace "") }}
+{{- $isChosen := or $isFirst (and (eq $installed.image .Values.image) (eq $installed.chartVersion $version)) }}
 {{- /* Suffixes don't count, because people add their own. */}}
 {{- $numbers := `^(0|[1-9][0-9]{0,8})(\.(0|[1-9][0-9]{0,8})){2}\b` }}
 {{- with regexFind $numbers $tag }}
-  {{- if semverCompare (print "<" (regexFind $numbers $version)) . }}
+  {{- if and (not $isChosen) (semverCompare (print "<" (regexFind $numbers $version)) .) }}
     {{- fail (printf "image: %s is older than this chart, which is %s. %s. To change only settings, use the chart of your image's version" $.Values.image $version $advice) }}
   {{- end }}
 {{- end }}
 {{- /* A digest or a tag such as latest names no version. But if it ran under another chart, it is that chart's. */}}
-{{- $installed := include "bakewatch.installed" . | fromJson }}
 {{- if and $installed.image (eq $installed.image .Values.image) (ne $installed.chartVersion $version) (ne $tag $version) }}
   {{- fail (printf "image: the chart changes to %s, but the image would stay %s. %s. Any other new tag or digest works too" $version .Values.image $advice) }}
 {{- end }}
 {{- end }}
 
 {{- /* The daemon exits on these lines, in whatever table. toToml gives each key a line, however it was written. The list
-is that of configs/edition.go, and never grows. */}}
+is that of configs/settled.go, and never grows. */}}
 {{- define "bakewatch.refuseSettledValues" }}
 {{- $switches := "merge_rules|max_decides|wait_for_instances|ask_without_old_scan|watch_from_start|guard_ready|name_by_severity|keep_outage_critical" }}
 {{- $pattern := printf `(?m)^ *(edition = "2026"|new_rules = "(notify|shadow)"|(%s) = false)$` $switches }}

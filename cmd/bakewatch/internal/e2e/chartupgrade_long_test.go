@@ -121,7 +121,11 @@ func TestNewChartRefusesTheImageOfTheOldOne(t *testing.T) {
 	t.Parallel()
 	const refusal = "the image would stay"
 	r, old, next := newChartRelease(t), copyChartAs(t, "0.7.0"), copyChartAs(t, "0.8.0")
+	r.upgrade("", old, "image=b:0.6.0")
+	r.upgrade("", old, "image=b:0.6.0,mode=shadow")
+	r.upgrade("is older than this chart", next, "image=b:0.6.0")
 	r.upgrade("", old, "image=b:latest")
+	r.upgrade("is older than this chart", old, "image=b:0.6.0")
 	r.upgrade("", old, "image=b:latest,mode=enforce")
 	r.upgrade(refusal, next, "image=b:latest")
 	r.helm(refusal, "upgrade", "bakewatch", next, "--reuse-values")
