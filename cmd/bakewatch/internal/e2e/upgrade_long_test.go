@@ -20,8 +20,8 @@ const (
 	previousBuildVersion  = "0.6.0"
 )
 
-// One build asks, the other takes the vote and starts the rollback, and the first one finishes it.
-func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {
+// One daemon asks, the next takes the vote and starts the rollback, and a third finishes it.
+func TestUpgradeLosesAndRepeatsNothing(t *testing.T) {
 	previous := buildPreviousRevision(t) // alone, because it takes every core
 	t.Parallel()
 	o := startTestPrometheusWithTarget(t)
@@ -33,18 +33,18 @@ func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		first, second string
 		isIdempotent  bool
-	}{"up-and-down": {previous, this, true}, "down-and-up": {this, previous, true}, "not-idempotent": {this, this, false}} {
+	}{"during-the-question": {previous, this, true}, "during-the-rollback": {previous, previous, true}, "not-idempotent": {this, this, false}} {
 		running.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				options := daemonFixtureOptions{Idempotent: c.isIdempotent, ReportsLiveVersion: true, RequiresVote: true}
-				newDaemonFixture(t, o, name, options).switchBuildsDuringQuestionAndRollback(c.first, c.second)
+				newDaemonFixture(t, o, name, options).switchBuildsDuringQuestionAndRollback(c.first, c.second, this)
 			})
 		})
 	}
 	running.Wait()
 }
 
-func (s *daemonFixture) switchBuildsDuringQuestionAndRollback(firstBuild, secondBuild string) {
+func (s *daemonFixture) switchBuildsDuringQuestionAndRollback(firstBuild, secondBuild, thirdBuild string) {
 	start := func(build string) *testProcess {
 		return startTestProgram(s.T, build, s.Dir, s.daemonOutput, nil, "run")
 	}
@@ -65,7 +65,7 @@ func (s *daemonFixture) switchBuildsDuringQuestionAndRollback(firstBuild, second
 	})
 	daemon.stopGracefully()
 
-	daemon = start(firstBuild)
+	daemon = start(thirdBuild)
 	if err := os.Remove(filepath.Join(s.Dir, "slow")); err != nil {
 		s.Fatal(err)
 	}

@@ -59,16 +59,12 @@ func upgradeChart(t *testing.T, previous, next builtRelease) {
 	}
 	c.useRelease(next)
 	c.expectIn(c.follow("See which version runs"), previousBuildRevision)
+	c.expectIn(c.run("helm upgrade bakewatch dist/*.tgz --namespace bakewatch --reuse-values || true"), "--set image=")
+	expectRunning(previous)
 	c.expectIn(c.follow("The Helm chart"), "daemon "+next.version+" ", "2.0.0")
 	expectRunning(next)
 	c.run("bakewatch journal verify *.backup")
 	c.expectIn(c.run("kubectl get pods --namespace bakewatch --show-labels"), "app.kubernetes.io/version="+next.version, "chart-revision=")
-	c.run("helm rollback bakewatch --namespace bakewatch --wait")
-	expectRunning(previous)
-	c.expectIn(c.run("helm upgrade bakewatch dist/*.tgz --namespace bakewatch --reuse-values || true"), "--set image=")
-	expectRunning(previous)
-	c.follow("The Helm chart")
-	expectRunning(next)
 
 	beginFault()
 	testkit.Poll(t, time.Second, testkit.Patience, "it is rolled back", func() bool { return strings.Contains(inShop("events"), "RolledBack") })

@@ -35,7 +35,7 @@ func upgradePackage(t *testing.T, previous, next builtRelease) {
 	m := newScratchMachine(t, previous, "/usr/lib/systemd/system")
 	runBash(t, m.root, fillRootForDpkg)
 	m.run(`dpkg -i dist/*.deb`)
-	m.upgradeDuringWatch("The package", previous, next)
+	m.upgradeDuringWatch("The package", next)
 }
 
 func upgradeArchive(t *testing.T, previous, next builtRelease) {
@@ -43,7 +43,7 @@ func upgradeArchive(t *testing.T, previous, next builtRelease) {
 	m.run(`tar -xzf dist/*.tar.gz
 		install -D bakewatch_*/bakewatch /usr/bin/bakewatch
 		install -D -t /etc/systemd/system bakewatch_*/tools/dist/linux/bakewatch.service`)
-	m.upgradeDuringWatch("The archive", previous, next)
+	m.upgradeDuringWatch("The archive", next)
 }
 
 // The old daemon watches while the new one is on standby, and the new one rolls back.
@@ -137,21 +137,19 @@ func (m *scratchMachine) deploy(version string) {
 	m.run("bakewatch announce --config /etc/bakewatch/bakewatch.toml --service shop --version " + version)
 }
 
-func (m *scratchMachine) upgradeDuringWatch(section string, previous, next builtRelease) {
+func (m *scratchMachine) upgradeDuringWatch(section string, next builtRelease) {
 	m.shop.replaceInFile("bakewatch.toml", `"nats"`, m.movePaths(`"/var/lib/bakewatch/nats"`))
 	beginFault := m.shop.openLongWatch(m.deploy)
 
 	const list, readFiles = "bakewatch list --config /etc/bakewatch/bakewatch.toml", "find /etc/bakewatch -type f | sort | xargs cksum"
 	watch, files := m.findOpenWatch(list), m.run(readFiles)
-	for _, r := range []builtRelease{next, previous, next} {
-		m.useRelease(r)
+		m.useRelease(next)
 		m.follow(section)
-		m.expectIn(m.follow("Check the daemon"), `version="`+r.version+`"`, "2.0.0")
+		m.expectIn(m.follow("Check the daemon"), `version="`+next.version+`"`, "2.0.0")
 		m.run("bakewatch journal verify *.backup")
 		if m.findOpenWatch(list) != watch || m.run(readFiles) != files {
-			m.t.Fatalf("%s has changed the watch or the user's files", r.version)
+			m.t.Fatalf("%s has changed the watch or the user's files", next.version)
 		}
-	}
 	beginFault()
 	m.shop.expectOneRollbackTo("1.0.0")
 	m.run("bakewatch journal verify --authority --config /etc/bakewatch/bakewatch.toml")

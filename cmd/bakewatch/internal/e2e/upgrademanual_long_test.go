@@ -17,8 +17,8 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// Each kind of installation starts with the previous release and an open watch. It runs the commands of docs/upgrade.md
-// to upgrade, downgrade and upgrade again. Only then does the watched version fail, and it must be rolled back.
+// Each kind of installation starts with the previous release and an open watch. It runs the commands of docs/upgrade.md.
+// Only then does the watched version fail, and it must be rolled back.
 func TestManualUpgradesWithAnOpenWatch(t *testing.T) {
 	needHelm(t) // for the image
 	if runtime.GOOS != "linux" {
