@@ -105,7 +105,7 @@ type pod struct {
 	born, lostAt, endsAt, probe int
 	main, sidecar, init         process
 	sidecarImage                string // a sidecar without an image is injected
-	node, messagePolicy         string
+	node                        string
 	status                      obj // replaces the kubelet's
 }
 
@@ -125,7 +125,7 @@ func (p pod) read(name, version string, now int) podstate.Pod {
 		specs, _ := spec[kind+"s"].([]any)
 		statuses, _ := status[kind+"Statuses"].([]any)
 		status[kind+"Statuses"], spec[kind+"s"] = append(statuses, s), append(specs, obj{
-			"name": name, "image": image, "terminationMessagePolicy": p.messagePolicy,
+			"name": name, "image": image,
 			"startupProbe": obj{"periodSeconds": int64(1), "failureThreshold": int64(p.probe)},
 		})
 	}

@@ -83,12 +83,12 @@ func (p *Pod) readContainers(pod object, specs, statuses string) {
 		c.isInTemplate = slices.ContainsFunc(pod.child("metadata").list("managedFields"), func(owner object) bool {
 			return owner.child("fieldsV1").child("f:spec").child("f:" + specs)[`k:{"name":"`+c.name+`"}`] != nil
 		})
-		c.readStatus(pod.child("status").find(statuses, "name", c.name), spec.text("terminationMessagePolicy"))
+		c.readStatus(pod.child("status").find(statuses, "name", c.name))
 		p.containers = append(p.containers, c)
 	}
 }
 
-func (c *container) readStatus(s object, messagePolicy string) {
+func (c *container) readStatus(s object) {
 	state, last, count := s.child("state"), s.child("lastState").child("terminated"), s.number("restartCount")
 	c.isFine, c.runsSince, c.waiting = s["ready"] == true && !c.isInit, state.child("running").time("startedAt"), state.child("waiting").status()
 	switch ended := state.child("terminated"); {
@@ -104,15 +104,15 @@ func (c *container) readStatus(s object, messagePolicy string) {
 		count++ // restartCount lags until it runs again
 	}
 	if last != nil && !strings.HasSuffix(last.text("reason"), "Unknown") { // that is left by a node that has rebooted
-		c.crash = &crash{readTermination(last, messagePolicy), count, last.number("exitCode"), last.time("startedAt"), last.time("finishedAt")}
+		c.crash = &crash{readTermination(last), count, last.number("exitCode"), last.time("startedAt"), last.time("finishedAt")}
 	}
 }
 
-// readTermination keeps only the last error's pattern of copied log lines, because it reaches the journal and every channel.
-func readTermination(terminated object, messagePolicy string) status {
+// readTermination keeps only the pattern of the program's last error, because it reaches the journal and every channel.
+func readTermination(terminated object) status {
 	reason := terminated.text("reason")
 	hasRun := reason != "StartError" && reason != "ContainerCannotRun" // otherwise the words are the runtime's
-	if messagePolicy != "FallbackToLogsOnError" || !hasRun {
+	if !hasRun {
 		return terminated.status()
 	}
 	lines := strings.Split(terminated.text("message"), "\n")

@@ -188,7 +188,7 @@ func TestOrdinaryLifeNeverRollsBack(t *testing.T) {
 
 func TestTerminationMessageIsShortQuotedText(t *testing.T) {
 	noise := "\x1b[2J\"\n" + strings.Repeat("ü\u202e\x00", 700) + " the cause"
-	_, _, e := world{fresh: one(crashes{until: forever, after: 2, message: noise}.run)}.judge(t)
+	_, _, e := world{fresh: one(crashes{until: forever, after: 2, reason: "StartError", message: noise}.run)}.judge(t)
 	if len(e.Reason) > 600 || strings.ContainsAny(e.Reason, "\x1b\n\x00\u202e") || strings.Count(e.Reason, `"`) != 4 || !strings.HasSuffix(e.Reason, `the cause".`) {
 		t.Errorf("%d bytes: %s", len(e.Reason), e.Reason)
 	}
