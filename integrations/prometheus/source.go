@@ -100,6 +100,7 @@ func (s *Source) createHTTPClient() error {
 	if err != nil {
 		return s.redactError(err)
 	}
+	KeepCredentialsAtServer(client, s.cfg.HTTPClientConfig)
 	s.httpClient = client
 	return nil
 }

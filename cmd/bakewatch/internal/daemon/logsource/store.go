@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/common/config"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/internal/logpattern"
 	"github.com/bakewatch/bakewatch/internal/logselector"
 )
@@ -59,6 +60,7 @@ func NewStore(source *configs.LogSource) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	prometheus.KeepCredentialsAtServer(client, settings)
 	if source.Kind == configs.LogsInLoki {
 		return &Store{loki, source, client}, nil
 	}
