@@ -71,7 +71,7 @@ function showConnection(isLost) {
   if (isLost && banner.hidden) {
     banner.querySelector("strong").textContent = `No connection since ${byID("updated").textContent}.`;
   }
-  banner.hidden = !isLost;
+  banner.hidden = !isLost || !byID("expired").hidden; // a server that asks for a login isn't gone
 }
 
 // The same as countdown.Text on the server.
@@ -118,6 +118,7 @@ document.addEventListener("htmx:beforeSwap", ({ detail }) => {
 });
 document.addEventListener("htmx:afterRequest", ({ detail }) => {
   if (detail.successful) updatedAt = Date.now();
+  byID("expired").hidden = detail.xhr.status !== 401;
   showConnection(!detail.successful);
 });
 document.addEventListener("visibilitychange", () => {
