@@ -101,6 +101,7 @@ const (
 	FactKindSignedBody               = cluster.FactKindSignedBody
 	FactKindVoteLinkKey              = cluster.FactKindVoteLinkKey
 	FactKindLoginCookieKey           = cluster.FactKindLoginCookieKey
+	FactKindLogout                   = cluster.FactKindLogout
 	FactKindRollout                  = cluster.FactKindRollout
 	FactKindLiveCheck                = cluster.FactKindLiveCheck
 	DeadLetterHeaderReason           = intake.HeaderReason

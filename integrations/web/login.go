@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
@@ -46,6 +47,14 @@ type LoginService struct {
 	// the cookies only over TLS.
 	ExternalURL     string
 	SessionDuration time.Duration
+	Logouts         LogoutStore
+}
+
+// LogoutStore remembers for all replicas which sessions were ended, because a copy of their cookie would still be valid.
+type LogoutStore interface {
+	// EndSession may forget the session after timeLeft, when it has expired.
+	EndSession(ctx context.Context, id string, timeLeft time.Duration) error
+	HasSessionEnded(ctx context.Context, id string) (bool, error)
 }
 
 const (
@@ -65,6 +74,11 @@ type loginAttempt struct {
 type loginSession struct {
 	Subject   string    `json:"s"`
 	ExpiresAt time.Time `json:"e"`
+}
+
+// id differs for each login, because ExpiresAt has nanoseconds. It doesn't show who has logged in.
+func (s loginSession) id() string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%d %s", s.ExpiresAt.UnixNano(), s.Subject)))
 }
 
 func (l *LoginService) absoluteURL(path string) string {
@@ -89,9 +103,12 @@ func (l *LoginService) authenticateByTokenOrCookie(r *http.Request, now time.Tim
 	return newOIDCProof(s.Subject), true, nil
 }
 
-// validSessionFromRequest returns the browser's session. It is zero if there is none or it has expired.
+// validSessionFromRequest returns the browser's session. It is zero if there is none, or if it has expired or was ended.
 func (l *LoginService) validSessionFromRequest(r *http.Request, now time.Time) (s loginSession, err error) {
 	if good, err := l.readSealedCookie(r, sessionCookieName, &s); err != nil || !good || !now.Before(s.ExpiresAt) {
+		return loginSession{}, err
+	}
+	if hasEnded, err := l.Logouts.HasSessionEnded(r.Context(), s.id()); err != nil || hasEnded {
 		return loginSession{}, err
 	}
 	return s, nil

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,10 +51,22 @@ func (i *fakeIdentityProvider) ExchangeCode(_ context.Context, code, nonce, veri
 	return person, i.returnedError
 }
 
+type fakeLogouts struct{ ended sync.Map }
+
+func (l *fakeLogouts) EndSession(_ context.Context, id string, _ time.Duration) error {
+	l.ended.Store(id, true)
+	return nil
+}
+
+func (l *fakeLogouts) HasSessionEnded(_ context.Context, id string) (bool, error) {
+	_, hasEnded := l.ended.Load(id)
+	return hasEnded, nil
+}
+
 // newLoginService returns a login service without TLS.
 func newLoginService(at web.IdentityProvider) *web.LoginService {
 	return &web.LoginService{
-		IdentityProvider: at, ProviderSettingsID: "issuer", ExternalURL: "http://127.0.0.1", SessionDuration: time.Hour,
+		IdentityProvider: at, ProviderSettingsID: "issuer", ExternalURL: "http://127.0.0.1", SessionDuration: time.Hour, Logouts: &fakeLogouts{},
 		LoadCookieKey: func(context.Context) ([]byte, error) { return []byte(strings.Repeat("k", web.SecretKeyLength)), nil },
 	}
 }

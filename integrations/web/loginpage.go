@@ -109,7 +109,16 @@ func (a *apiServer) loginAttemptOfCallback(r *http.Request) (attempt loginAttemp
 	return attempt, nil
 }
 
+// handleLogout keeps the cookie if the session can't be ended, so that the person sees the error and can try again.
 func (a *apiServer) handleLogout(w http.ResponseWriter, r *http.Request) error {
+	now := a.Now()
+	s, err := a.LoginService.validSessionFromRequest(r, now)
+	if err == nil && s.Subject != "" {
+		err = a.LoginService.Logouts.EndSession(r.Context(), s.id(), s.ExpiresAt.Sub(now))
+	}
+	if err != nil {
+		return err
+	}
 	a.LoginService.clearCookie(w, sessionCookieName)
 	dashboard.WriteMessage(w, r, http.StatusOK, dashboard.Message{Title: "You are logged out", Lines: []string{"You may still be logged in at the OpenID provider. If so, this browser can log in again without a password."}})
 	return nil

@@ -56,6 +56,7 @@ func (i *identities) newLoginService() *web.LoginService {
 	return &web.LoginService{
 		IdentityProvider: i.provider, ExternalURL: i.settings.AtStart.HTTP.ExternalURL, SessionDuration: time.Duration(options.SessionDuration),
 		ProviderSettingsID: strings.Join([]string{options.Issuer, options.ClientID, options.SubjectClaim}, "\n"),
+		Logouts:            newLogouts(i.factStore),
 		LoadCookieKey: func(ctx context.Context) ([]byte, error) {
 			key, err := i.getOrCreateKey(ctx, &i.cookieKey, nats.FactKindLoginCookieKey)
 			if err != nil {

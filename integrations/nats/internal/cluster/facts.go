@@ -35,6 +35,7 @@ const (
 	FactKindSignedBody     = "body"    // when a source first received a signed body, to detect replays
 	FactKindVoteLinkKey    = "link"    // the key that signs links for voting
 	FactKindLoginCookieKey = "login"   // the key that encrypts login cookies
+	FactKindLogout         = "logout"  // a session that was ended before it expired
 	FactKindRollout        = "rollout" // what was announced last of a workload in Kubernetes
 	FactKindLiveCheck      = "check"   // when a plan was last checked against Prometheus, or its owner got a digest
 )
