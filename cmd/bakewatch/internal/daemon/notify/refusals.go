@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -21,39 +22,61 @@ const (
 	maxRefusalLines, maxRefusalRunes = 5, 300
 )
 
-// RefusalReporter tells chats of refused events. It never pages.
+// RefusalReporter tells chats of refused events, and of refused requests to gates. It never pages.
 type RefusalReporter struct {
 	Sender *Sender
 	mu     sync.Mutex
-	byChat map[string]*refusalNews
+	byChat map[refusalAudience]*refusalNews
+}
+
+// refusalAudience keeps a gate that is polled from delaying the news of events.
+type refusalAudience struct {
+	chat         string
+	isAboutGates bool
 }
 
 // refusalNews is what one chat hasn't heard yet.
 type refusalNews struct {
-	lines   []string
-	count   int
-	lastSeq uint64
-	toldAt  time.Time
-	pause   time.Duration
+	isAboutGates bool
+	lines        []string
+	count        int
+	lastSeq      uint64
+	toldAt       time.Time
+	pause        time.Duration
 }
 
 // Add takes the newest of so many letters. The others count for the chats of the newest.
 func (r *RefusalReporter) Add(newest []nats.DeadLetter, count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.byChat == nil {
-		r.byChat = map[string]*refusalNews{}
-	}
 	for i, letter := range newest {
 		for _, chat := range r.listChats(letter) {
-			news := cmp.Or(r.byChat[chat], &refusalNews{})
-			r.byChat[chat] = news
+			news := r.getOrCreateNews(refusalAudience{chat: chat})
 			news.add(letter)
 			if i == len(newest)-1 {
 				news.count += count - len(newest)
 			}
 		}
 	}
+}
+
+// AddGate takes a refused request of a gate or a command. It leaves no dead letter, so a standby tells of its own.
+func (r *RefusalReporter) AddGate(pattern string, client netip.Addr) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, chat := range r.Sender.Settings.Load().DaemonConfig.ChannelsForMessagesWithoutPlan.ChatChannels {
+		r.getOrCreateNews(refusalAudience{chat: chat, isAboutGates: true}).addLine(pattern + " from " + client.String())
+	}
+}
+
+func (r *RefusalReporter) getOrCreateNews(audience refusalAudience) *refusalNews {
+	if r.byChat == nil {
+		r.byChat = map[refusalAudience]*refusalNews{}
+	}
+	if r.byChat[audience] == nil {
+		r.byChat[audience] = &refusalNews{isAboutGates: audience.isAboutGates}
+	}
+	return r.byChat[audience]
 }
 
 // listChats returns those of the service's plan, if the subject names one, or else the daemon's.
@@ -82,10 +105,10 @@ func (r *RefusalReporter) Run(ctx context.Context) error {
 		case <-time.After(time.Second):
 		}
 		r.mu.Lock()
-		for chat, news := range r.byChat {
-			key := fmt.Sprint(refusedTopic, "-", news.lastSeq)
+		for audience, news := range r.byChat {
 			if m, isDue := news.take(time.Now()); isDue {
-				senders.Go(func() { r.Sender.sendProblemMessageWithRetries(ctx, chat, key, m) })
+				key := news.keyOfLastMessage()
+				senders.Go(func() { r.Sender.sendProblemMessageWithRetries(ctx, audience.chat, key, m) })
 			}
 		}
 		r.mu.Unlock()
@@ -93,9 +116,12 @@ func (r *RefusalReporter) Run(ctx context.Context) error {
 }
 
 func (n *refusalNews) add(letter nats.DeadLetter) {
-	n.count++
 	n.lastSeq = letter.Seq
-	line := fmt.Sprintf("%.*s", maxRefusalRunes, cmp.Or(letter.Subject, letter.Path)+": "+letter.Reason)
+	n.addLine(fmt.Sprintf("%.*s", maxRefusalRunes, cmp.Or(letter.Subject, letter.Path)+": "+letter.Reason))
+}
+
+func (n *refusalNews) addLine(line string) {
+	n.count++
 	if len(n.lines) < maxRefusalLines && !slices.Contains(n.lines, line) {
 		n.lines = append(n.lines, line)
 	}
@@ -108,11 +134,8 @@ func (n *refusalNews) take(now time.Time) (m actions.Message, isDue bool) {
 		return m, false
 	}
 	m = actions.Message{Topic: refusedTopic, Audience: actions.AudienceChat, Service: "bakewatch", Level: actions.LevelWarning, Lines: n.lines}
-	m.Title = "Bakewatch has refused an event, so that deployment isn't watched"
-	if n.count > 1 {
-		m.Title = fmt.Sprintf("Bakewatch has refused %d events, so those deployments aren't watched", n.count)
-	}
-	m.Lines = append(m.Lines, fmt.Sprintf("To see the last: bakewatch dead show %d", n.lastSeq))
+	title, advice := n.describe()
+	m.Title, m.Lines = title, append(m.Lines, advice)
 	if quiet > 2*n.pause {
 		n.pause = shortestRefusalPause
 	} else {
@@ -120,4 +143,26 @@ func (n *refusalNews) take(now time.Time) (m actions.Message, isDue bool) {
 	}
 	n.lines, n.count, n.toldAt = nil, 0, now
 	return m, true
+}
+
+func (n *refusalNews) describe() (title, advice string) {
+	const giveToken = "Give the sender the token of an [events.NAME] with the rights that it needs."
+	showLast := fmt.Sprintf("To see the last: bakewatch dead show %d", n.lastSeq)
+	switch {
+	case n.isAboutGates && n.count == 1:
+		return "Bakewatch has refused a gate or a command, for lack of a credential", giveToken
+	case n.isAboutGates:
+		return fmt.Sprintf("Bakewatch has refused %d requests of gates or commands, for lack of a credential", n.count), giveToken
+	case n.count == 1:
+		return "Bakewatch has refused an event, so that deployment isn't watched", showLast
+	}
+	return fmt.Sprintf("Bakewatch has refused %d events, so those deployments aren't watched", n.count), showLast
+}
+
+// keyOfLastMessage lets a channel tell a retry from the next message.
+func (n *refusalNews) keyOfLastMessage() string {
+	if n.isAboutGates {
+		return fmt.Sprint(refusedTopic, "-gate-", n.toldAt.UnixNano())
+	}
+	return fmt.Sprint(refusedTopic, "-", n.lastSeq)
 }

@@ -33,3 +33,19 @@ func TestAFloodOfRefusalsIsCountedInFewShortMessages(t *testing.T) {
 		t.Errorf("%d messages tell of %d letters", sent, told)
 	}
 }
+
+func TestAGateThatIsPolledIsToldOfRarely(t *testing.T) {
+	news, start, sent := refusalNews{isAboutGates: true}, time.Unix(1e9, 0), map[string]bool{}
+	for second := range 3600 {
+		news.addLine(fmt.Sprint("GET /api/v1/verdict from ", second))
+		if m, isDue := news.take(start.Add(time.Duration(second) * time.Second)); isDue {
+			sent[news.keyOfLastMessage()] = true
+			if !strings.Contains(m.Title, "gate") || len(m.Lines) > maxRefusalLines+1 {
+				t.Errorf("%s: %q", m.Title, m.Lines)
+			}
+		}
+	}
+	if len(sent) != 6 {
+		t.Errorf("an hour has %d messages with a key of their own", len(sent))
+	}
+}
