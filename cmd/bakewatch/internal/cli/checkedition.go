@@ -75,9 +75,6 @@ func (e *editionChanges) addFiles(daemon *configs.DaemonConfig, plans []rules.Pl
 	if moved == nil {
 		return problems
 	}
-	if !daemon.HTTP.GuardsReady && moved.HTTP.GuardsReady && hasSecretForEvents(daemon) {
-		addChange(&e.Secrets, "", "Whoever runs bakewatch ready against %s needs the secret of /events (guard_ready).", daemon.FilePath)
-	}
 	for _, name := range slices.Sorted(maps.Keys(daemon.Channels)) {
 		e.addChannel(name, daemon.Channels[name], moved.Channels[name])
 	}
@@ -125,11 +122,6 @@ func (e *editionChanges) addChannel(name string, was, now configs.ChannelOrExecu
 
 func mayTellOfJobs(s *eventsource.Source) bool {
 	return !s.WatchesFromStart && slices.Contains([]string{"", "github", "gitlab"}, s.Use)
-}
-
-func hasSecretForEvents(d *configs.DaemonConfig) bool {
-	source := d.Events.SourceByPath("/events")
-	return source != nil && source.HasSecret()
 }
 
 func (e *editionChanges) addPlan(before, after rules.Plan) {

@@ -61,16 +61,14 @@ func (h *httpEventTest) expectAs(who, path, body string, status int, text string
 	return string(got)
 }
 
-func TestTheTokenOfEventsGuardsEvidenceAndByAKeyReady(t *testing.T) {
+func TestTheTokenOfEventsGuardsEvidenceAndReady(t *testing.T) {
 	h := startRightsTest(t, guardedEventsTOML)
 	for _, who := range []string{"", "wrong"} {
 		h.expectAs(who, "/api/v1/evidence", testedShop, 403, "[events.teamci] is missing or wrong")
 		h.expectAs(who, "/api/v1/ready", testedShop, 403, "[events.teamci] is missing or wrong")
 	}
-	h.expectAs("", askShop, "", 403, "No functional test")
+	h.expectAs("ci", askShop, "", 403, "No functional test")
 	h.expectAs("ci", "/api/v1/evidence", testedShop, 200, `"by":"teamci"`)
-	h.expectAs("", askShop, "{}", 200, `"number"`)
-	h.reload("guard_ready = true\n" + guardedEventsTOML)
 	for _, body := range []string{"", "{}"} {
 		h.expectAs("", askShop, body, 403, "missing or wrong")
 		h.expectAs("ci", askShop, body, 200, `"ready":true`)
@@ -87,7 +85,7 @@ func TestTheSignatureOfEventsGuardsEvidence(t *testing.T) {
 }
 
 func TestATokenHasOnlyItsRightsAndServices(t *testing.T) {
-	for name, login := range map[string]string{"require_login": "require_login = true\nbelieve_local = true\n", "passwords": "web_config_file = 'web.yml'\n"} {
+	for name, login := range map[string]string{"require_login": "require_login = true\n", "passwords": "web_config_file = 'web.yml'\n"} {
 		t.Run(name, func(t *testing.T) {
 			h := startRightsTest(t, login+scopedTokensTOML)
 			h.expectAs("reader", "/events/reader", testedShop, 403, "announce")

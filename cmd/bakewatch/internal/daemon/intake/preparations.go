@@ -166,7 +166,7 @@ func authenticateAndReadPreparation(f *settings.Snapshot, in web.PreparationRequ
 	if secret != nil {
 		err = r.limitToSource(f.EventCatalog().SourceByName(in.SourceName), isEvidence)
 	} else {
-		err = r.limitWithoutSecret(f, in.AccessErr, isEvidence)
+		err = r.limitWithoutSecret(f, in.AccessErr)
 	}
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", watcher.ErrSenderNotTrusted, err)
@@ -215,11 +215,11 @@ func (r *preparationRequest) limitToSource(source *eventsource.Source, isEvidenc
 	return nil
 }
 
-// limitWithoutSecret refuses evidence instead of ignoring it, because it may report a failure.
-func (r *preparationRequest) limitWithoutSecret(f *settings.Snapshot, accessErr error, isEvidence bool) error {
+// limitWithoutSecret refuses the request if /events has a secret. Otherwise it distrusts one that /events would refuse.
+func (r *preparationRequest) limitWithoutSecret(f *settings.Snapshot, accessErr error) error {
 	file, guard := f.DaemonConfig, f.EventCatalog().SourceByPath(web.EventsPath)
 	switch {
-	case guard != nil && guard.HasSecret() && (isEvidence || len(r.deployment.Evidence) > 0 || file.HTTP.GuardsReady):
+	case guard != nil && guard.HasSecret():
 		return fmt.Errorf("the secret of [events.%s] is missing or wrong; for that of another source, add source=NAME", guard.Name)
 	case r.distrust != nil:
 	case file.SignatureRequirements.RequiresSignatures():
