@@ -136,7 +136,7 @@ type HTTPServerConfig struct {
 	ExternalURL                 string           `toml:"external_url" doc:"Public address of this server for links in messages, such as \"https://bakewatch.example.com\"."`
 	AllowedHosts                []string         `toml:"allowed_hosts" doc:"More host names under which clients reach this server, such as \"bakewatch.monitoring\" or \"*.example.com\"."`
 	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password or token was wrong."`
-	RequiresLogin               bool             `toml:"require_login" doc:"All reading needs a password, an OpenID login or a token that may read."`
+	RequiresLogin               *bool            `toml:"require_login" doc:"All reading needs a password, an OpenID login or a token that may read."`
 	GuardsReady                 bool             `toml:"guard_ready" doc:"If /events has a secret, bakewatch ready needs a secret too. Default: true in edition 2027."`
 	ProfilingAddress            string           `toml:"pprof_listen" doc:"Loopback address that serves /debug/pprof, such as \"127.0.0.1:6060\". Without it, there are no profiles."`
 	OIDCSectionDecodedElsewhere decodedElsewhere `toml:"oidc" doc:"Login with OpenID Connect."`

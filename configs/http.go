@@ -14,19 +14,16 @@ func (d *DaemonConfig) checkHTTPSectionAndLoadOIDC(t strict.Table, c ComponentCa
 	checkListenAddress(t, d.HTTP.ListenAddress)
 	d.HTTP.checkHostsAndProxies(t)
 	d.checkProfilingAddress(t)
-	d.requirePasswordForEmbeddedPrometheus(t, c)
 	if t.HasKey("external_url") {
 		parsed, err := url.Parse(d.HTTP.ExternalURL)
 		if err != nil || parsed.Scheme != "https" && parsed.Scheme != "http" || parsed.Host == "" || parsed.User != nil || parsed.RawQuery != "" || parsed.Fragment != "" {
 			t.AddError("external_url", fmt.Sprintf("external_url: %q is not a server's address", strict.ShortenText(d.HTTP.ExternalURL)), `write it like "https://bakewatch.example.com"`)
 		}
 	}
-	if d.HTTP.TrustLocalRequests && d.HTTP.WebConfigFile != "" {
-		t.AddWarning("believe_local", "believe_local has no effect if web_config_file has users, because everyone needs a password then", "remove it, unless that file has no users")
-	}
 	if t.HasKey("oidc") {
 		d.loadOIDCSection(t, c)
 	}
+	d.checkBelieveLocal(t, c)
 }
 
 func (d *DaemonConfig) checkProfilingAddress(t strict.Table) {
@@ -42,7 +39,7 @@ func (d *DaemonConfig) checkProfilingAddress(t strict.Table) {
 	case err != nil:
 		t.AddError(key, fmt.Sprintf("%s must be an address with a port, not %q", key, strict.ShortenText(address)), hint)
 	case isReachableFromOtherMachines(address):
-		t.AddError(key, fmt.Sprintf("%s must be a loopback address, not %q, because profiles need no login", key, strict.ShortenText(address)), hint)
+		t.AddError(key, fmt.Sprintf("%s must be a loopback address, not %q, because profiles are served without TLS", key, strict.ShortenText(address)), hint)
 	case number != 0 && port == mainPort:
 		t.AddError(key, key+" needs a port of its own, not that of listen", hint)
 	}
@@ -57,9 +54,6 @@ func (d *DaemonConfig) loadOIDCSection(t strict.Table, c ComponentCatalog) {
 	own := t.Subtable("oidc").WithSectionName("http.oidc")
 	own.Decode(d.OIDCOptions)
 	own.AddJoinedErrors(d.OIDCOptions.Check())
-	if d.HTTP.TrustLocalRequests {
-		t.AddWarning("believe_local", "believe_local has no effect with [http.oidc], because everyone has to log in", "remove it")
-	}
 	const hint = `use an address like "https://bakewatch.example.com", and register it with /callback as redirect URL at the provider`
 	switch parsed, err := url.Parse(d.HTTP.ExternalURL); {
 	case d.HTTP.ExternalURL == "":

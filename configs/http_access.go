@@ -47,15 +47,48 @@ func (h HTTPServerConfig) TrustedProxyNetworks() (networks []netip.Prefix) {
 	return networks
 }
 
-func (d *DaemonConfig) requirePasswordForEmbeddedPrometheus(t strict.Table, c ComponentCatalog) {
-	if !isReachableFromOtherMachines(d.HTTP.ListenAddress) || d.HTTP.mayHavePasswords(c) {
+// IsPublic reports whether others than the users of this machine may reach the daemon. A request from loopback then
+// proves nothing, because it may come through a proxy. The caller reads the web config file, which can change at any time.
+func (d *DaemonConfig) IsPublic(hasPasswords bool) bool {
+	return d.keyThatMakesPublic(hasPasswords) != ""
+}
+
+// keyThatMakesPublic returns a key of [http], or "" for a private daemon.
+func (d *DaemonConfig) keyThatMakesPublic(hasPasswords bool) string {
+	switch h := d.HTTP; {
+	case isReachableFromOtherMachines(h.ListenAddress):
+		return "listen"
+	case isPublicURL(h.ExternalURL):
+		return "external_url"
+	case len(h.TrustedProxies) > 0:
+		return "trusted_proxies"
+	case len(h.AllowedHosts) > 0:
+		return "allowed_hosts"
+	case hasPasswords:
+		return "web_config_file"
+	case d.OIDCOptions != nil:
+		return "oidc"
+	case h.IsLoginRequired():
+		return "require_login"
+	}
+	return ""
+}
+
+// IsLoginRequired reports whether require_login = true is written.
+func (h HTTPServerConfig) IsLoginRequired() bool { return h.RequiresLogin != nil && *h.RequiresLogin }
+
+// AllowsAnonymousReading reports whether require_login = false is written.
+func (h HTTPServerConfig) AllowsAnonymousReading() bool {
+	return h.RequiresLogin != nil && !*h.RequiresLogin
+}
+
+func (d *DaemonConfig) checkBelieveLocal(t strict.Table, c ComponentCatalog) {
+	if !d.HTTP.TrustLocalRequests {
 		return
 	}
-	for name, server := range d.PrometheusServers {
-		if server.IsEmbedded {
-			t.AddError("listen", fmt.Sprintf("listen: other machines could query the embedded [prometheus.%s] without a password", strict.ShortenText(name)),
-				`use "127.0.0.1:9595", or set web_config_file to a file with basic_auth_users`)
-		}
+	if key := d.keyThatMakesPublic(d.HTTP.mayHavePasswords(c)); key != "" {
+		t.AddError("believe_local", "believe_local is not allowed, because "+key+" makes this daemon public, and behind a proxy everyone looks local",
+			"remove it, and give people passwords or [http.oidc]; commands on this machine work without it")
 	}
 }
 

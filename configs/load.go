@@ -121,7 +121,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.loadPolicySections(root)
 	d.loadEventSourceSections(root)
 	d.loadLogSections(root)
-	d.warnOfOpenAccess(root, c)
+	d.warnOfOpenNATS(root)
 	if len(d.PrometheusServers) == 0 && len(d.Events.ClusterSources) == 0 {
 		root.AddError("prometheus", "a Prometheus server is required", "add [prometheus.main] with url = … or embedded = true")
 	}

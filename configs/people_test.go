@@ -92,7 +92,6 @@ func TestGroupAndPersonProblems(t *testing.T) {
 		"email in upper case":                {oncall + externalURLTOML + oidcSectionTOML + "claim = 'email'\n[person.ana]\noidc = 'Ana@example.com'\n", `oidc must be an email address in lower case, not "Ana@example.com"`, false},
 		"invalid email":                      {oncall + externalURLTOML + oidcSectionTOML + "claim = 'email'\n[person.ana]\noidc = '4711'\n", `email address in lower case, not "4711"`, false},
 		"email instead of sub":               {oncall + externalURLTOML + oidcSectionTOML + "[person.ana]\noidc = 'ana@example.com'\n", "oidc looks like an email address, but [http.oidc] has claim", true},
-		"believe_local with [http.oidc]":     {oncall + externalURLTOML + "believe_local = true\n" + oidcSectionTOML + "[person.ana]\noidc = '4711'\n", "believe_local has no effect with [http.oidc]", true},
 		"OIDC on localhost without https":    {oncall + "[http]\nexternal_url = 'http://127.0.0.1:9595'\n" + oidcSectionTOML + "[person.ana]\noidc = '4711'\n", "", false},
 		"NKey of two people":                 {oncall + "[person.ana]\nnkeys = ['" + anasKey + "']\n[person.ben]\nnkeys = ['" + bensKey + "', '" + anasKey + "']\n", `person "ben": nkeys: this already identifies ana`, false},
 		"same ID at Slack and PagerDuty":     {oncall + "[person.ana]\nslack = 'UANA123'\n[person.ben]\npagerduty = 'UANA123'\n", "", false},

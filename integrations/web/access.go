@@ -1,7 +1,6 @@
 package web
 
 import (
-	"fmt"
 	"net/http"
 	"net/netip"
 	"os"
@@ -12,23 +11,13 @@ import (
 // privateHostPatterns are names that can't be registered in the public DNS.
 var privateHostPatterns = []string{"*.localhost", "*.internal", "*.svc", "*.cluster.local"}
 
-// withHostCheck prevents DNS rebinding, where a web page points its own host name at this server
-// and then reads from it. Probes and handlers that check the sender themselves work under any name.
-func (s *Server) withHostCheck(mux *http.ServeMux, next http.Handler) http.Handler {
-	allowed := slices.Concat(privateHostPatterns, s.cfg.AllowedHosts)
+// listAllowedHosts is against DNS rebinding, where a web page points its own host name at this server and then reads from it.
+func listAllowedHosts(configured []string) []string {
+	allowed := slices.Concat(privateHostPatterns, configured)
 	if machine, err := os.Hostname(); err == nil {
 		allowed = append(allowed, machine)
 	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, pattern := mux.Handler(r)
-		_, checksSender := s.cfg.MountedHandlers.SelfAuthenticatingHandlers[pattern]
-		isProbe := pattern == "GET /-/healthy" || pattern == "GET /-/ready"
-		if host := stripPort(r.Host); !checksSender && !isProbe && !isHostAllowed(host, allowed) {
-			writeText(w, http.StatusMisdirectedRequest, fmt.Sprintf("unknown host %q: add it to allowed_hosts in [http] and restart Bakewatch", host))
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
+	return allowed
 }
 
 // isHostAllowed also accepts IP addresses and names without a dot, which no other site can have.
@@ -47,20 +36,6 @@ func isHostAllowed(host string, patterns []string) bool {
 func HasPasswordUsers(webConfigFile string) (bool, error) {
 	users, err := readPasswordUsers(webConfigFile)
 	return len(users) > 0, err
-}
-
-// RequirePasswordOrLocalClient wraps one of the PasswordProtectedHandlers. While the web config file
-// has no users, it serves only requests that come from this machine without a proxy.
-func RequirePasswordOrLocalClient(webConfigFile string, next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := checkRequestIsLocal(r); err != nil {
-			if hasUsers, _ := HasPasswordUsers(webConfigFile); !hasUsers {
-				writeText(w, http.StatusForbidden, err.Error()+"; to allow that, set web_config_file in [http] to a file with basic_auth_users")
-				return
-			}
-		}
-		next.ServeHTTP(w, r)
-	})
 }
 
 // clientNetwork returns the client's IPv4 address or its IPv6 network, in which it can choose any

@@ -2,7 +2,6 @@ package web_test
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/integrations/web"
@@ -33,15 +32,12 @@ func TestOtherSitesCannotReload(t *testing.T) {
 	}
 }
 
-func TestRemoteClientsAreRefusedWhileThereIsNoPassword(t *testing.T) {
-	for _, c := range []struct {
-		file, client string
-		want         int
-	}{{"", "127.0.0.1:1", 404}, {"", "192.0.2.1:1", 403}, {writeBasicAuthWebConfigFile(t), "192.0.2.1:1", 404}} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "http://localhost/", nil)
-		r.RemoteAddr = c.client
-		if web.RequirePasswordOrLocalClient(c.file, http.NotFoundHandler()).ServeHTTP(w, r); w.Code != c.want {
-			t.Errorf("%+v: got %d", c, w.Code)
+func TestAPrivateDaemonLetsNoProxyReloadOrQuery(t *testing.T) {
+	base := startServerAndReturnURL(t, func(c *web.ServerConfig) { c.EmbeddedPrometheus = http.NotFoundHandler() })
+	for _, path := range []string{"/-/reload", "/prometheus/"} {
+		response, text := testHTTPRequest{method: "POST", path: path, headers: map[string]string{"X-Forwarded-For": "192.0.2.1"}}.send(t, base)
+		if response.StatusCode != http.StatusUnauthorized {
+			t.Errorf("%s: %d %s", path, response.StatusCode, text)
 		}
 	}
 }

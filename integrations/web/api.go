@@ -5,8 +5,8 @@ import (
 	_ "embed"
 	"errors"
 	"log/slog"
-	"maps"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -30,15 +30,15 @@ type APIAndPagesConfig struct {
 	// LocalDeskIfActiveReplica returns this replica's desk. On a standby, the error names the active replica.
 	LocalDeskIfActiveReplica func(context.Context) (watcher.Desk, error)
 	Dashboard                *dashboard.Dashboard
-	PreparationReceiver      PreparationReceiver // optional
-	JournalReader            JournalReader       // optional
-	// ListProtection is optional. It leaves out the first lanes.
+	EventReceiver            EventReceiver
+	PreparationReceiver      PreparationReceiver
+	JournalReader            JournalReader
+	// ListProtection leaves out the first lanes.
 	ListProtection func(ctx context.Context, offset uint64) (ProtectionPage, error)
 	Partition      string // empty without partitions
-	// WebConfigFile has the users and passwords; same as in ServerConfig.
+	// WebConfigFile is optional. It has TLS and passwords, in exporter-toolkit's format.
 	WebConfigFile string
-	// TrustNamesFromLocalhost accepts a claimed name from this machine. It only matters if no
-	// other login is configured.
+	// TrustNamesFromLocalhost accepts a claimed name from this machine, while the daemon is private.
 	TrustNamesFromLocalhost bool
 	// IdentifyPersonByProof returns the person to whom a proof belongs.
 	IdentifyPersonByProof func(authority.IdentityProof) (string, error)
@@ -48,6 +48,8 @@ type APIAndPagesConfig struct {
 	LoadLinkSigner func(context.Context) (*LinkSigner, error)
 	// OnUnauthenticatedRequest is optional. It is called for requests without an accepted identity.
 	OnUnauthenticatedRequest func(method string)
+	// OnRefusedGate is optional. It is called if a gate refuses a request for lack of a credential or a right.
+	OnRefusedGate func(pattern string, client netip.Addr)
 	// RecordUnprovenVote is optional. It records a vote with an invalid link in the journal, and returns an error if
 	// the question isn't open.
 	RecordUnprovenVote func(context.Context, watcher.WatchRef, watcher.UnprovenVote) error
@@ -62,13 +64,19 @@ const (
 )
 
 type apiServer struct {
-	APIAndPagesConfig
+	ServerConfig
+	profiles                     http.Handler // only on their own port
 	journaledUnprovenVoteLimiter *rate.Limiter
 	exports                      *semaphore.Weighted
 }
 
-// NewAPIAndPageHandlers returns the handlers of the HTTP API and the pages.
-func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
+func newAPIServer(cfg ServerConfig) *apiServer {
+	if cfg.ListSecrets == nil {
+		cfg.ListSecrets = func() []EventSecret { return nil }
+	}
+	if cfg.OnRefusedGate == nil {
+		cfg.OnRefusedGate = func(string, netip.Addr) {}
+	}
 	if cfg.OnUnauthenticatedRequest == nil {
 		cfg.OnUnauthenticatedRequest = func(string) {}
 	}
@@ -81,39 +89,11 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
-	a := &apiServer{cfg, rate.NewLimiter(maxJournaledUnprovenVotesPerSecond, maxJournaledUnprovenVoteBurst), semaphore.NewWeighted(maxConcurrentExports)}
-	api := withBrowserProtection(a.newAPIMux(), func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errCrossOrigin) })
-	mounts := MountedHandlers{
-		PasswordProtectedHandlers:  map[string]http.Handler{APIPathPrefix: api, votePattern: a.newPageHandler("answer", a.handlePageVote)},
-		SelfAuthenticatingHandlers: map[string]http.Handler{dashboard.AssetsPattern: http.HandlerFunc(dashboard.ServeAsset)},
+	return &apiServer{
+		ServerConfig:                 cfg,
+		journaledUnprovenVoteLimiter: rate.NewLimiter(maxJournaledUnprovenVotesPerSecond, maxJournaledUnprovenVoteBurst),
+		exports:                      semaphore.NewWeighted(maxConcurrentExports),
 	}
-	mounts.PasswordProtectedHandlers[rollbackPattern] = a.newPageHandler("rollback", a.handlePageRollback)
-	mounts.PasswordProtectedHandlers[falseAlarmPattern] = a.newPageHandler("wrong", a.handlePageFalseAlarm)
-	mounts.PasswordProtectedHandlers[earlyPassPattern] = a.newPageHandler("answer", a.handlePageEarlyPass)
-	for _, pattern := range dashboard.PagePatterns() {
-		mounts.PasswordProtectedHandlers[pattern] = a.newPageHandler("read", a.handleDashboardPage)
-	}
-	mounts.SelfAuthenticatingHandlers["GET /question/{watch}"] = http.HandlerFunc(redirectToWatchPage)
-	if cfg.LoadLinkSigner != nil {
-		mounts.SelfAuthenticatingHandlers[AnswerLinkPathPrefix+"{token...}"] = a.newPageHandler("link", a.handleAnswerLink)
-	}
-	if cfg.LoginService != nil {
-		maps.Copy(mounts.SelfAuthenticatingHandlers, a.loginPageHandlers())
-		mounts.LoginMiddlewares = map[string]LoginMiddleware{APIPathPrefix: a.newPasswordUnlessLoggedInMiddleware}
-		for _, pattern := range append(dashboard.PagePatterns(), votePattern, rollbackPattern, falseAlarmPattern) {
-			mounts.LoginMiddlewares[pattern] = a.newLoginRedirectMiddleware
-		}
-	}
-	for _, pattern := range []string{callerPattern, protectionPattern, journalPagePattern, journalExportPattern, releaseRowsPattern} {
-		mounts.PasswordProtectedHandlers[pattern] = api
-		if cfg.LoginService != nil {
-			mounts.LoginMiddlewares[pattern] = a.newPasswordUnlessLoggedInMiddleware
-		}
-	}
-	if cfg.PreparationReceiver != nil {
-		a.mountPreparations(&mounts, api)
-	}
-	return mounts
 }
 
 // withBrowserProtection rejects requests from pages of other sites. It also disables caching and content sniffing.
@@ -128,43 +108,20 @@ func withBrowserProtection(h http.Handler, deny http.HandlerFunc) http.Handler {
 	})
 }
 
-func (a *apiServer) newAPIMux() http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+APIPathPrefix+"openapi.json", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(openAPIDocument)
-	})
-	mux.Handle("GET "+APIPathPrefix+"watches", a.newAnonymousReadHandler(listLanesForAPI))
-	mux.Handle("GET "+APIPathPrefix+"watches/{ref}", a.newAnonymousReadHandler(fetchWatchForAPI))
-	mux.HandleFunc("GET "+APIPathPrefix+"verdict", a.handlePromotionGate)
-	mux.HandleFunc("POST "+APIPathPrefix+"verdict", a.handlePromotionGate) // for Flagger's webhooks
-	mux.Handle("POST "+APIPathPrefix+"watches/{ref}/answers", newAuthenticatedActionHandler(a, "answer", recordAPIVote))
-	mux.Handle("POST "+APIPathPrefix+"watches/{ref}/rollback", newAuthenticatedActionHandler(a, "rollback", requestAPIRollback))
-	mux.Handle("POST "+APIPathPrefix+"watches/{ref}/cancel", newAuthenticatedActionHandler(a, "cancel", cancelAPIWatch))
-	mux.Handle("POST "+APIPathPrefix+"watches/{ref}/wrong", newAuthenticatedActionHandler(a, "wrong", newWatchAction(watcher.Desk.ReportFalseAlarm)))
-	mux.Handle("POST "+APIPathPrefix+"disarm", newAuthenticatedActionHandler(a, "disarm", newArmOrDisarmAction(watcher.Desk.DisarmRollbacks)))
-	mux.Handle("POST "+APIPathPrefix+"arm", newAuthenticatedActionHandler(a, "arm", newArmOrDisarmAction(watcher.Desk.ArmRollbacks)))
-	if a.PreparationReceiver != nil {
-		mux.HandleFunc("GET "+readyPath, a.handleReadyGate)
-		mux.HandleFunc("POST "+readyPath, a.handleReadyGate)
-		mux.HandleFunc("POST "+evidencePath, a.handleEvidence)
-	}
-	mux.HandleFunc(callerPattern, a.handleCaller)
-	if a.ListProtection != nil {
-		mux.Handle(protectionPattern, a.newAnonymousReadHandler(a.listProtection))
-	}
-	if a.JournalReader != nil {
-		mux.Handle(journalPagePattern, a.requirePerson(a.serveJournalPage))
-		mux.Handle(journalExportPattern, a.requirePerson(a.serveJournalExport))
-		mux.Handle(releaseRowsPattern, a.requirePerson(a.serveReleaseRows))
-	}
-	mux.HandleFunc(APIPathPrefix, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errPathNotFound) })
-	return mux
+func newAPIHandler(serve http.HandlerFunc) http.Handler {
+	return withBrowserProtection(serve, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errCrossOrigin) })
 }
 
-// newAnonymousReadHandler serves read-only requests, which need no identity.
-func (a *apiServer) newAnonymousReadHandler(do func(context.Context, watcher.Desk, *http.Request) (any, error)) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func serveOpenAPIDocument(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(openAPIDocument)
+}
+
+func handleUnknownPath(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errPathNotFound) }
+
+// newReadHandler serves read-only requests, which need no identity.
+func (a *apiServer) newReadHandler(do func(context.Context, watcher.Desk, *http.Request) (any, error)) http.Handler {
+	return newAPIHandler(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
 		defer cancel()
 		desk, err := a.LocalDeskIfActiveReplica(ctx)
@@ -183,7 +140,7 @@ func (a *apiServer) newAnonymousReadHandler(do func(context.Context, watcher.Des
 
 // newAuthenticatedActionHandler serves requests that need an identity. It checks it before it reads the body.
 func newAuthenticatedActionHandler[Q any](a *apiServer, method string, do func(context.Context, watcher.Desk, *http.Request, Q, authority.IdentityProof) (any, error)) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return newAPIHandler(func(w http.ResponseWriter, r *http.Request) {
 		response, err := runActionIfAuthenticated(a, w, r, do)
 		if err == nil {
 			writeJSON(w, http.StatusOK, response)
@@ -218,18 +175,6 @@ func (a *apiServer) logCountAndWriteError(w http.ResponseWriter, method string, 
 	a.logErrorAndCountIfUnauthenticated(method, err)
 	a.setAuthChallengeIfLoginRequired(w, err)
 	writeProblem(w, err)
-}
-
-// setAuthChallengeIfLoginRequired sets WWW-Authenticate if the error is a missing login.
-func (a *apiServer) setAuthChallengeIfLoginRequired(w http.ResponseWriter, err error) {
-	if !errors.Is(err, errLoginRequired) {
-		return
-	}
-	for scheme, taken := range map[string]bool{"Basic": a.WebConfigFile != "", "Bearer": a.LoginService != nil} {
-		if taken {
-			w.Header().Add("WWW-Authenticate", scheme+` realm="bakewatch"`)
-		}
-	}
 }
 
 // logErrorAndCountIfUnauthenticated logs and counts a request without an accepted identity, and logs internal errors.

@@ -125,9 +125,7 @@ func startAPIServerAndReturnURL(t *testing.T, d *fakeDesk, change func(*web.APIA
 		IdentifyPersonByProof:    func(p authority.IdentityProof) (string, error) { return p.Subject, nil },
 	}
 	change(&cfg)
-	return startServerAndReturnURL(t, func(c *web.ServerConfig) {
-		c.MountedHandlers, c.WebConfigFile = web.NewAPIAndPageHandlers(cfg), cfg.WebConfigFile
-	})
+	return startServerAndReturnURL(t, func(c *web.ServerConfig) { c.APIAndPagesConfig = cfg })
 }
 
 type testHTTPRequest struct {
@@ -242,19 +240,6 @@ func TestIdentityOfARequest(t *testing.T) {
 				t.Errorf("the desk was called: %q", d.copyRecordedCalls())
 			}
 		})
-	}
-}
-
-func TestAPIChecksThePasswordItself(t *testing.T) {
-	d := newDeskWithQuestion()
-	handlers := web.NewAPIAndPageHandlers(web.APIAndPagesConfig{LocalDeskIfActiveReplica: func(context.Context) (watcher.Desk, error) { return d, nil }, WebConfigFile: writeBasicAuthWebConfigFile(t)})
-	// This server has no web config file of its own.
-	base := startServerAndReturnURL(t, func(c *web.ServerConfig) { c.MountedHandlers = handlers })
-	for password, status := range map[string]int{"guess": http.StatusUnauthorized, "": http.StatusUnauthorized, "secret": http.StatusOK} {
-		response, text := testHTTPRequest{method: "POST", path: web.APIPathPrefix + "watches/checkout/cancel", body: `{"reason":"over"}`, passwordOfAna: password}.send(t, base)
-		if response.StatusCode != status || (status == http.StatusUnauthorized) != (response.Header.Get("WWW-Authenticate") != "") {
-			t.Errorf("%q: %d %s, want %d", password, response.StatusCode, text, status)
-		}
 	}
 }
 

@@ -37,7 +37,7 @@ func (a *apiServer) authenticateRequest(r *http.Request) (authority.IdentityProo
 	if a.LoginService != nil {
 		return authority.IdentityProof{}, errLoginRequired
 	}
-	if !a.TrustNamesFromLocalhost {
+	if !a.TrustNamesFromLocalhost || !senderOf(r).isAtPrivateDaemon {
 		return authority.IdentityProof{}, errNoLoginConfigured
 	}
 	if err := checkRequestIsLocal(r); err != nil {
@@ -49,28 +49,32 @@ func (a *apiServer) authenticateRequest(r *http.Request) (authority.IdentityProo
 	return authority.NewClaimedLocalNameProof(r.Header.Get(claimedPersonHeader)), nil
 }
 
-// newPasswordUnlessLoggedInMiddleware serves requests with a valid login, and rejects invalid tokens.
-// All others need a password.
-func (a *apiServer) newPasswordUnlessLoggedInMiddleware(inside, password http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
-		defer cancel()
-		by, tried, err := a.LoginService.authenticateByTokenOrCookie(r.WithContext(ctx), a.Now())
-		if tried && err == nil {
-			_, err = a.IdentifyPersonByProof(by)
-		}
-		switch _, token := parseBearerToken(r.Header.Get("Authorization")); {
-		case tried && err == nil:
-			inside.ServeHTTP(w, r)
-		case token && (a.isPasswordRequired() || !errors.Is(err, authority.ErrIdentityNotProven)):
-			if errors.Is(err, errLoginRequired) {
-				err = cmp.Or(senderOf(r).throttle(0), err)
-			}
-			a.logCountAndWriteError(w, "login", err)
-		default:
-			password.ServeHTTP(w, r)
-		}
-	})
+// checkSingleSignOn reports whether the request has the token or the session of a known person. An invalid token is an
+// error. An invalid session is none, because its browser can log in again.
+func (a *apiServer) checkSingleSignOn(r *http.Request) (bool, error) {
+	if a.LoginService == nil {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
+	defer cancel()
+	by, tried, err := a.LoginService.authenticateByTokenOrCookie(r.WithContext(ctx), a.Now())
+	if !tried {
+		return false, nil
+	}
+	if err == nil {
+		_, err = a.IdentifyPersonByProof(by)
+	}
+	if err == nil {
+		return true, nil
+	}
+	if _, hasToken := parseBearerToken(r.Header.Get("Authorization")); !hasToken && errors.Is(err, authority.ErrIdentityNotProven) {
+		return false, nil
+	}
+	if errors.Is(err, errLoginRequired) {
+		err = cmp.Or(senderOf(r).throttle(0), err)
+	}
+	a.logErrorAndCountIfUnauthenticated("login", err)
+	return false, err
 }
 
 // isPasswordRequired reports whether a password is required. If the file can't be read, it is.
@@ -79,8 +83,7 @@ func (a *apiServer) isPasswordRequired() bool {
 	return err != nil || len(users) > 0
 }
 
-// authenticateByPassword checks the password again: exporter-toolkit accepts every request while the file has no
-// users, and the file can change in between.
+// authenticateByPassword checks the password again, because the file can change after the door has read it.
 func authenticateByPassword(r *http.Request, users map[string]string) (authority.IdentityProof, error) {
 	user, password, given := r.BasicAuth()
 	hash, known := users[user]
@@ -128,7 +131,7 @@ func checkRequestIsLocal(r *http.Request) error {
 	}
 	if host := stripPort(r.Host); host != "localhost" {
 		if addr, err := netip.ParseAddr(host); err != nil || !addr.IsLoopback() {
-			return fmt.Errorf("%q is not a local address: use 127.0.0.1 or localhost", host)
+			return errors.New("the request's host is not a local address: use 127.0.0.1 or localhost") // chats hear this, so it quotes nothing
 		}
 	}
 	return nil

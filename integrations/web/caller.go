@@ -11,8 +11,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
-const callerPattern = "GET " + APIPathPrefix + "caller"
-
 // APIName tells clients that an answer comes from Bakewatch.
 const APIName = "bakewatch"
 
@@ -42,6 +40,7 @@ func (a *apiServer) handleCaller(w http.ResponseWriter, r *http.Request) {
 		caller.Person, err = a.identifyLogin(r)
 	}
 	if err != nil {
+		a.reportGateIfRefused(r, err)
 		a.logCountAndWriteError(w, "login", err)
 		return
 	}

@@ -38,7 +38,7 @@ func TestRoutesOfCommandsGiveNoTokenARight(t *testing.T) {
 	}
 	start := func(webConfigFile, person string) string {
 		desk := newDeskWithQuestion()
-		handlers := web.NewAPIAndPageHandlers(web.APIAndPagesConfig{
+		cfg := web.APIAndPagesConfig{
 			Dashboard: newDashboardOfFakeDesk(desk), JournalReader: fakeJournalReader{}, ListProtection: listFakeProtection, WebConfigFile: webConfigFile,
 			LocalDeskIfActiveReplica: func(context.Context) (watcher.Desk, error) { return desk, nil },
 			IdentifyPersonByProof: func(authority.IdentityProof) (string, error) {
@@ -47,9 +47,9 @@ func TestRoutesOfCommandsGiveNoTokenARight(t *testing.T) {
 				}
 				return person, nil
 			},
-		})
+		}
 		return startServerAndReturnURL(t, func(c *web.ServerConfig) {
-			c.MountedHandlers, c.WebConfigFile = handlers, webConfigFile
+			c.APIAndPagesConfig = cfg
 			c.ListSecrets = func() []web.EventSecret { return []web.EventSecret{secret} }
 		})
 	}

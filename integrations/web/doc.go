@@ -2,8 +2,8 @@
 // as an HTTP API (api.go), personal links to answer a question (link.go, answerpage.go), and logins at an OpenID
 // provider (login.go, loginpage.go). Package dashboard renders the pages (pages.go).
 //
-// It identifies who sends a request (authentication.go); the desk decides what that person can do. exporter-toolkit
-// provides TLS and passwords, and mounts.go lists what is served without a password.
+// It identifies who sends a request (authentication.go); the desk decides what that person can do. One table says what
+// each route needs (routes.go), and the door refuses all else (door.go). exporter-toolkit provides TLS.
 //
 // Start reading at NewListeningServer (server.go).
 package web

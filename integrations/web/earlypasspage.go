@@ -5,12 +5,9 @@ import (
 	"net/http"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/internal/earlypass"
 	"github.com/bakewatch/bakewatch/watcher"
 )
-
-const earlyPassPattern = "POST " + dashboard.WatchPathPrefix + "{watch}/pass"
 
 // handlePageEarlyPass passes the watch whose number the form has, so that an old page can't pass a newer version.
 func (a *apiServer) handlePageEarlyPass(w http.ResponseWriter, r *http.Request) error {

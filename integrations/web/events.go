@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -37,52 +36,36 @@ type EventReceiver interface {
 	ReceiveEvents(context.Context, EventRequest) EventResponse
 }
 
-type passedPasswordCheckKey struct{}
+func (a *apiServer) handleEvents(w http.ResponseWriter, r *http.Request) {
+	a.receiveEvents(w, r, checkAccessWithoutSecret(r))
+}
 
-// MountEventReceiver serves EventsPath and all paths below it. A source's secret replaces the server's password.
-func (m *MountedHandlers) MountEventReceiver(receiver EventReceiver, webConfigFile string) {
-	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method != http.MethodPost {
-			w.Header().Set("Allow", http.MethodPost)
-			writeEventResponse(w, NewEventRefusal(http.StatusMethodNotAllowed, errors.New("send events with POST")))
-			return
-		}
-		in := EventRequest{Path: eventPath(r), Query: r.URL.Query(), Headers: r.Header, AccessErr: checkAccessWithoutSecret(r, webConfigFile), sender: senderOf(r)}
-		in.Body, in.BodyErr = readEventBody(w, r)
-		writeEventResponse(w, receiver.ReceiveEvents(r.Context(), in))
-	})
-	passwordUnlessSecret := func(inside, password http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if receiver.HasEventSecret(eventPath(r)) {
-				inside.ServeHTTP(w, r)
-				return
-			}
-			password.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passedPasswordCheckKey{}, true)))
-		})
+// receiveEvents also gets the requests that the door has refused. The receiver then answers, and tells people.
+func (a *apiServer) receiveEvents(w http.ResponseWriter, r *http.Request, accessErr error) {
+	if r.Method != http.MethodPost {
+		w.Header().Set("Allow", http.MethodPost)
+		writeEventResponse(w, NewEventRefusal(http.StatusMethodNotAllowed, errors.New("send events with POST")))
+		return
 	}
-	if m.LoginMiddlewares == nil {
-		m.LoginMiddlewares = map[string]LoginMiddleware{}
-	}
-	for _, pattern := range []string{EventsPath, EventsPath + "/"} {
-		m.SelfAuthenticatingHandlers[pattern], m.LoginMiddlewares[pattern] = handler, passwordUnlessSecret
-	}
+	in := EventRequest{Path: eventPath(r), Query: r.URL.Query(), Headers: r.Header, AccessErr: accessErr, sender: senderOf(r)}
+	in.Body, in.BodyErr = readEventBody(w, r)
+	writeEventResponse(w, a.EventReceiver.ReceiveEvents(r.Context(), in))
 }
 
 // eventPath ignores a slash at the end, which some tools add.
 func eventPath(r *http.Request) string { return strings.TrimSuffix(r.URL.Path, "/") }
 
-// checkAccessWithoutSecret accepts programs that have a password or, if there are no passwords, run on this machine.
-func checkAccessWithoutSecret(r *http.Request, webConfigFile string) error {
-	if r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "" {
+// checkAccessWithoutSecret accepts programs that have a password or, on a private daemon, run on this machine.
+func checkAccessWithoutSecret(r *http.Request) error {
+	switch from := senderOf(r); {
+	case r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "":
 		return errors.New("the request comes from a web page")
-	}
-	if r.Context().Value(passedPasswordCheckKey{}) == nil {
-		return errors.New("no password was checked") // matters only if a reload has just removed the secret
-	}
-	if hasUsers, _ := HasPasswordUsers(webConfigFile); hasUsers {
+	case from.hasPassword():
 		return nil
+	case from.isAtPrivateDaemon:
+		return checkRequestIsLocal(r)
 	}
-	return checkRequestIsLocal(r)
+	return errors.New("no password was checked") // it has single sign-on, or a reload has just removed the secret
 }
 
 // ErrEventTooLarge is a possible BodyErr.
@@ -92,7 +75,7 @@ func readEventBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxEventBodyBytes+1))
 	switch {
 	case err != nil:
-		return body, fmt.Errorf("read the body: %w", err)
+		return body, errors.New("the body is cut off or malformed") // err can quote the request, and chats hear this
 	case len(body) > maxEventBodyBytes:
 		// Many clients read the answer only after they have sent everything.
 		_, _ = io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, 32*maxEventBodyBytes))

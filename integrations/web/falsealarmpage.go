@@ -3,11 +3,8 @@ package web
 import (
 	"net/http"
 
-	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
 )
-
-const falseAlarmPattern = "POST " + dashboard.WatchPathPrefix + "{watch}/wrong"
 
 // handlePageFalseAlarm reports the watch whose number the form has, so that an old page can't report a newer one.
 func (a *apiServer) handlePageFalseAlarm(w http.ResponseWriter, r *http.Request) error {

@@ -12,13 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// These are mounted by themselves, so that no token opens them: the journal has all services, plans and votes.
-const (
-	journalPagePattern   = "GET " + APIPathPrefix + "journal"
-	journalExportPattern = "GET " + APIPathPrefix + "journal/export"
-	releaseRowsPattern   = "GET " + APIPathPrefix + "journal/rows"
-)
-
 const (
 	// maxConcurrentExports keeps reports from taking the CPU that watches need.
 	maxConcurrentExports = 2
@@ -62,8 +55,8 @@ func NewJournalLine(e watcher.Entry) JournalLine {
 }
 
 // requirePerson serves only those who have a [person.NAME].
-func (a *apiServer) requirePerson(serve func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+func (a *apiServer) requirePerson(serve func(http.ResponseWriter, *http.Request) error) http.Handler {
+	return newAPIHandler(func(w http.ResponseWriter, r *http.Request) {
 		by, err := a.authenticateRequest(r)
 		if err == nil {
 			_, err = a.IdentifyPersonByProof(by)
@@ -74,7 +67,7 @@ func (a *apiServer) requirePerson(serve func(http.ResponseWriter, *http.Request)
 		if err != nil {
 			a.logCountAndWriteError(w, "read", err)
 		}
-	}
+	})
 }
 
 func (a *apiServer) serveJournalPage(w http.ResponseWriter, r *http.Request) error {

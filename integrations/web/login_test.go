@@ -311,18 +311,18 @@ func TestTokensAndPasswords(t *testing.T) {
 		"token, passwords configured":                      {file, &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-ana"}, "", 200, 200},
 		"invalid token":                                    {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer nonsense"}, "", 401, 401},
 		"invalid token, passwords configured":              {file, &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer nonsense"}, "", 401, 401},
-		"token of an unknown person":                       {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-eve"}, "", 200, 200},
+		"token of an unknown person":                       {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-eve"}, "", 403, 403},
 		"token of an unknown person, passwords configured": {file, &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-eve"}, "", 403, 403},
-		"no credentials":                                   {"", &fakeIdentityProvider{}, nil, "", 401, 200},
+		"no credentials":                                   {"", &fakeIdentityProvider{}, nil, "", 401, 401},
 		"no credentials, passwords configured":             {file, &fakeIdentityProvider{}, nil, "", 401, 401},
 		"password":                                         {file, &fakeIdentityProvider{}, nil, "secret", 200, 200},
 		"wrong password":                                   {file, &fakeIdentityProvider{}, nil, "guess", 401, 401},
-		"claimed name":                                     {"", &fakeIdentityProvider{}, claimedNameBenHeaders, "", 401, 200},
+		"claimed name":                                     {"", &fakeIdentityProvider{}, claimedNameBenHeaders, "", 401, 401},
 		"token, provider down":                             {"", away, map[string]string{"Authorization": "Bearer token-of-ana"}, "", 503, 503},
 		"password, provider down":                          {file, away, nil, "secret", 200, 200},
-		"token in the query":                               {"", &fakeIdentityProvider{}, map[string]string{"X-Query": "access_token=token-of-ana"}, "", 401, 200},
+		"token in the query":                               {"", &fakeIdentityProvider{}, map[string]string{"X-Query": "access_token=token-of-ana"}, "", 401, 401},
 		"token from another site":                          {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-ana", "Sec-Fetch-Site": "cross-site"}, "", 403, 200},
-		"another scheme":                                   {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Digest token-of-ana"}, "", 401, 200},
+		"another scheme":                                   {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Digest token-of-ana"}, "", 401, 401},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base := startAPIServerAndReturnURL(t, newDeskWithQuestion(), func(c *web.APIAndPagesConfig) {

@@ -13,19 +13,13 @@ import (
 
 var errUnknownLoginAttempt = fmt.Errorf("%w: this login started in another browser, took more than 10 minutes, or was already used", errLoginRequired)
 
-// loginPageHandlers returns the pages to log in and out, by pattern.
-func (a *apiServer) loginPageHandlers() map[string]http.Handler {
-	pages := map[string]http.Handler{}
-	for pattern, page := range map[string]func(http.ResponseWriter, *http.Request) error{
-		"GET " + LoginPath: a.handleLogin, "GET " + LoginCallbackPath: a.handleLoginCallback, "POST " + LogoutPath: a.handleLogout,
-	} {
-		pages[pattern] = a.newPageHandler("login", func(w http.ResponseWriter, r *http.Request) error {
-			ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
-			defer cancel()
-			return page(w, r.WithContext(ctx))
-		})
-	}
-	return pages
+// newLoginHandler serves a page to log in or out.
+func (a *apiServer) newLoginHandler(page func(http.ResponseWriter, *http.Request) error) http.Handler {
+	return a.newPageHandler("login", func(w http.ResponseWriter, r *http.Request) error {
+		ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
+		defer cancel()
+		return page(w, r.WithContext(ctx))
+	})
 }
 
 // handleLogin redirects to the provider, or to the next page if the person is already logged in.

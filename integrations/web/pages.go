@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +16,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
-
-const votePattern = "POST " + dashboard.WatchPathPrefix + "{watch}"
 
 // claimedNameCookieName is for pages what claimedPersonHeader is for the API. The parameter "as" sets it.
 const claimedNameCookieName = "bakewatch-as"
@@ -48,7 +45,21 @@ func (a *apiServer) handleDashboardPage(w http.ResponseWriter, r *http.Request) 
 	}
 	viewer := a.identifyViewer(r)
 	viewer.LoggedInPerson = a.identifyLogReader(r)
+	viewer.LoginLink = a.findLoginLink(r)
 	return a.Dashboard.ServePage(w, r, viewer)
+}
+
+// findLoginLink is for a page that everyone may read, and that therefore doesn't ask for a login by itself.
+func (a *apiServer) findLoginLink(r *http.Request) string {
+	switch {
+	case !a.AllowsAnonymousReading, senderOf(r).hasPassword():
+		return ""
+	case a.LoginService != nil:
+		return a.loginURLLeadingBackTo(r)
+	case a.isPasswordRequired():
+		return "." + r.URL.EscapedPath() + "?" + passwordParameter
+	}
+	return ""
 }
 
 // redirectToWatchPage keeps the links in old messages working. The address is relative, because a proxy may add a prefix.
@@ -115,23 +126,7 @@ func (a *apiServer) authenticatePageRequest(r *http.Request) (authority.Identity
 }
 
 func (a *apiServer) believesClaimedNames(r *http.Request) bool {
-	return a.TrustNamesFromLocalhost && a.LoginService == nil && !a.isPasswordRequired() && checkRequestIsLocal(r) == nil
-}
-
-// newLoginRedirectMiddleware sends browsers to the OpenID provider. Where there are passwords too, the parameter
-// "password" makes the browser ask for one, which also works while the provider is down.
-func (a *apiServer) newLoginRedirectMiddleware(inside, password http.Handler) http.Handler {
-	return a.newPasswordUnlessLoggedInMiddleware(inside, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch _, _, hasPassword := r.BasicAuth(); {
-		case a.isPasswordRequired() && (hasPassword || r.URL.Query().Has("password")):
-			password.ServeHTTP(w, r)
-		case r.Method == http.MethodPost, cmp.Or(r.Header.Get("Sec-Fetch-Mode"), "navigate") != "navigate":
-			// Browsers let neither a form nor an update follow a redirect to the provider.
-			writeErrorPage(w, r, fmt.Errorf("%w anymore: open this page again", errLoginRequired))
-		default:
-			http.Redirect(w, r, a.LoginService.absoluteURL(LoginPath+"?next="+url.QueryEscape(r.URL.RequestURI())), http.StatusSeeOther)
-		}
-	}))
+	return a.TrustNamesFromLocalhost && senderOf(r).isAtPrivateDaemon && checkRequestIsLocal(r) == nil
 }
 
 // writeErrorPage hides the details of internal errors, because anyone can open a page.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -27,11 +29,11 @@ const (
 	maxRememberedClients = 10_000
 )
 
+var errTooManyWrongPasswords = errors.New("too many wrong passwords: try again in " + wrongPasswordInterval.String())
+
 // passwordLimiter answers wrong passwords before they reach exporter-toolkit, where all clients wait in
 // one queue for their hashes. It counts by client and user, because clients may share an address.
 type passwordLimiter struct {
-	cfg      ServerConfig
-	next     http.Handler
 	attempts *lru.Cache[clientAndUser, *passwordAttempts]
 	hashing  sync.Mutex // passwords get one core at most
 }
@@ -49,40 +51,30 @@ type passwordAttempts struct {
 	lastRight, lastWrong [sha256.Size]byte
 }
 
-func newPasswordLimiter(cfg ServerConfig, next http.Handler) *passwordLimiter {
+func newPasswordLimiter() *passwordLimiter {
 	attempts, _ := lru.New[clientAndUser, *passwordAttempts](maxRememberedClients) // fails only without a size
-	return &passwordLimiter{cfg: cfg, next: next, attempts: attempts}
+	return &passwordLimiter{attempts: attempts}
 }
 
-// ServeHTTP implements http.Handler. It grants nothing: the next handler checks the password again.
-func (l *passwordLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	status := http.StatusOK
-	if user, password, given := r.BasicAuth(); given {
-		if hashes, _ := readPasswordUsers(l.cfg.WebConfigFile); len(hashes) > 0 {
-			status = l.checkPassword(r.Context(), l.getOrCreateAttempts(r, user), hashes[user], password)
-			if status == http.StatusOK {
-				senderOf(r).matchedPassword = digestPassword(hashes[user], password)
-			}
-		}
+// check notes a right password in the request's sender.
+func (l *passwordLimiter) check(r *http.Request, hashesByUser map[string]string) error {
+	from := senderOf(r)
+	user, password, _ := r.BasicAuth()
+	status := l.checkPassword(r.Context(), l.getOrCreateAttempts(from.client, user), hashesByUser[user], password)
+	if status == http.StatusOK {
+		from.matchedPassword = digestPassword(hashesByUser[user], password)
+		return nil
 	}
-	if from := senderOf(r); status != http.StatusOK && from.limiter != nil {
-		from.limiter.reportWrong("password", from.client)
+	from.limiter.reportWrong("password", from.client)
+	if status == http.StatusUnauthorized {
+		return fmt.Errorf("%w: the user or password is wrong", ErrNoCredential)
 	}
-	switch status {
-	case http.StatusOK:
-		l.next.ServeHTTP(w, r)
-	case http.StatusUnauthorized:
-		w.Header().Set("WWW-Authenticate", "Basic")
-		writeText(w, status, http.StatusText(status))
-	default:
-		time.Sleep(wrongPasswordDelay) // slows down clients that try again at once
-		setRetryAfter(w)
-		writeText(w, status, "too many wrong passwords: try again in "+wrongPasswordInterval.String())
-	}
+	time.Sleep(wrongPasswordDelay) // slows down clients that try again at once
+	return errTooManyWrongPasswords
 }
 
-func (l *passwordLimiter) getOrCreateAttempts(r *http.Request, user string) *passwordAttempts {
-	key := clientAndUser{clientNetwork(r, l.cfg.TrustedProxies), sha256.Sum256([]byte(user))}
+func (l *passwordLimiter) getOrCreateAttempts(client netip.Prefix, user string) *passwordAttempts {
+	key := clientAndUser{client, sha256.Sum256([]byte(user))}
 	if known, ok := l.attempts.Get(key); ok {
 		return known
 	}

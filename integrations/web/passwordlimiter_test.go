@@ -1,12 +1,11 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,21 +14,22 @@ import (
 )
 
 func TestWrongPasswordsLimitOnlyTheirClientAndUser(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "web.yml")
 	hash, _ := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
-	if err := os.WriteFile(file, fmt.Appendf(nil, "basic_auth_users: {ana: %[1]q, ben: %[1]q, cleo: %[1]q}", hash), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	users := map[string]string{"ana": string(hash), "ben": string(hash), "cleo": string(hash)}
 	synctest.Test(t, func(t *testing.T) {
-		cfg := ServerConfig{WebConfigFile: file, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}
-		limiter := newPasswordLimiter(cfg, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		limiter, proxies := newPasswordLimiter(), []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 		expect := func(want int, forwardedFor, user, password string) {
 			t.Helper()
-			w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil) // from 192.0.2.1
+			r := httptest.NewRequest("GET", "/", nil) // from 192.0.2.1
 			r.Header.Set("X-Forwarded-For", forwardedFor)
 			r.SetBasicAuth(user, password)
-			if limiter.ServeHTTP(w, r); w.Code != want {
-				t.Errorf("%s from %s: got %d, want %d", user, forwardedFor, w.Code, want)
+			from := &sender{limiter: &secretLimiter{}, client: clientNetwork(r, proxies)}
+			got := http.StatusOK
+			if err := limiter.check(r.WithContext(context.WithValue(r.Context(), senderKey{}, from)), users); err != nil {
+				got = StatusOfError(err)
+			}
+			if got != want {
+				t.Errorf("%s from %s: got %d, want %d", user, forwardedFor, got, want)
 			}
 		}
 		const attacker = "2001:db8::1"

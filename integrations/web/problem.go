@@ -22,7 +22,19 @@ var (
 	errNoLoginConfigured   = errors.New("can't tell who you are")
 	errInvalidLink         = errors.New("this link is invalid")
 	errProviderUnavailable = errors.New("the login service doesn't respond")
+	errWebConfigUnreadable = errors.New("the web config file can't be read")
 )
+
+// ErrNoCredential refuses a request at the door.
+var ErrNoCredential = errors.New("the request has no valid credential")
+
+// hintedError replaces the hint of its problem.
+type hintedError struct {
+	error
+	hint string
+}
+
+func (e hintedError) Unwrap() error { return e.error }
 
 // Problem is an error response (RFC 9457) with a hint.
 type Problem struct {
@@ -70,6 +82,8 @@ var problemsByError = []struct {
 }{
 	{errInvalidRequest, http.StatusBadRequest, CodeInvalid, "Invalid request", "See " + APIPathPrefix + "openapi.json."},
 	{ErrTooManyWrongSecrets, http.StatusTooManyRequests, codeForbidden, "Too many wrong tokens", "Check the token, and try again."},
+	{errTooManyWrongPasswords, http.StatusTooManyRequests, codeForbidden, "Too many wrong passwords", "Check the password, and try again."},
+	{ErrNoCredential, http.StatusUnauthorized, CodeNotLoggedIn, "Not logged in", "Send a password or token."},
 	{errLoginRequired, http.StatusUnauthorized, CodeNotLoggedIn, "Not logged in", "Log in at " + LoginPath + ", or send a password or token. [http] in the config file says which of them work."},
 	{
 		errNoLoginConfigured, http.StatusForbidden, codeForbidden, "No login configured",
@@ -92,11 +106,17 @@ var problemsByError = []struct {
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, codeUnavailable, "Timeout", "Try again. If it keeps failing, see the daemon's log."},
 }
 
+// StatusOfError returns the HTTP status with which the API answers an error.
+func StatusOfError(err error) int { return newProblem(err).Status }
+
 func newProblem(err error) Problem {
 	for _, p := range problemsByError {
 		if errors.Is(err, p.err) {
 			if _, isUntouched := errors.AsType[standbyError](err); isUntouched {
 				p.code = CodeStandby
+			}
+			if hinted, hasHint := errors.AsType[hintedError](err); hasHint {
+				p.hint = hinted.hint
 			}
 			return Problem{Title: p.title, Status: p.status, Detail: err.Error(), Hint: p.hint, Code: p.code}
 		}

@@ -9,9 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// protectionPattern is mounted by itself, so that no token opens it. It shows what the dashboard shows.
-const protectionPattern = "GET " + APIPathPrefix + "protection"
-
 // ProtectionPage says for some lanes what would happen to a bad release.
 type ProtectionPage struct {
 	Lanes   []watcher.LaneView `json:"lanes"`

@@ -22,42 +22,12 @@ type PreparationReceiver interface {
 	RecordEvidence(context.Context, PreparationRequest) (watcher.EvidenceReceipt, error)
 }
 
-const (
-	readyPath    = APIPathPrefix + "ready"
-	evidencePath = APIPathPrefix + "evidence"
-)
-
-// mountPreparations lets a source's secret replace the password, as it does for events.
-func (a *apiServer) mountPreparations(m *MountedHandlers, api http.Handler) {
-	login := m.LoginMiddlewares[APIPathPrefix]
-	middleware := func(inside, password http.Handler) http.Handler {
-		var withoutSecret http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			password.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), passedPasswordCheckKey{}, true)))
-		})
-		if login != nil {
-			withoutSecret = login(inside, withoutSecret)
-		}
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if a.PreparationReceiver.HasSourceSecret(r.URL.Query().Get("source")) {
-				inside.ServeHTTP(w, r)
-				return
-			}
-			withoutSecret.ServeHTTP(w, r)
-		})
-	}
-	if m.LoginMiddlewares == nil {
-		m.LoginMiddlewares = map[string]LoginMiddleware{}
-	}
-	for _, pattern := range []string{"POST " + readyPath, "POST " + evidencePath} {
-		m.PasswordProtectedHandlers[pattern], m.LoginMiddlewares[pattern] = api, middleware
-	}
-}
-
 // handleReadyGate responds with 200 for yes and 403 for no, which Flagger and Argo Rollouts understand.
 func (a *apiServer) handleReadyGate(w http.ResponseWriter, r *http.Request) {
-	answer, err := receivePreparation(a, w, r, a.PreparationReceiver.AnswerReady)
+	answer, err := receivePreparation(w, r, a.PreparationReceiver.AnswerReady)
 	switch {
 	case err != nil:
+		a.reportGateIfRefused(r, err)
 		a.logCountAndWriteError(w, "ready", err)
 	case answer.IsReady || r.URL.Query().Get("gate") == gateValueForAnyVerdict:
 		writeJSON(w, http.StatusOK, answer)
@@ -67,20 +37,21 @@ func (a *apiServer) handleReadyGate(w http.ResponseWriter, r *http.Request) {
 }
 
 func (a *apiServer) handleEvidence(w http.ResponseWriter, r *http.Request) {
-	receipt, err := receivePreparation(a, w, r, a.PreparationReceiver.RecordEvidence)
+	receipt, err := receivePreparation(w, r, a.PreparationReceiver.RecordEvidence)
 	if err != nil {
+		a.reportGateIfRefused(r, err)
 		a.logCountAndWriteError(w, "evidence", err)
 		return
 	}
 	writeJSON(w, http.StatusOK, receipt)
 }
 
-func receivePreparation[Reply any](a *apiServer, w http.ResponseWriter, r *http.Request, receive func(context.Context, PreparationRequest) (Reply, error)) (reply Reply, err error) {
+func receivePreparation[Reply any](w http.ResponseWriter, r *http.Request, receive func(context.Context, PreparationRequest) (Reply, error)) (reply Reply, err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
 	defer cancel()
 	in := PreparationRequest{EventRequest: EventRequest{Query: r.URL.Query(), Headers: r.Header, sender: senderOf(r)}, IsReadOnly: r.Method != http.MethodPost}
 	if !in.IsReadOnly {
-		in.SourceName, in.AccessErr = in.Query.Get("source"), checkAccessWithoutSecret(r, a.WebConfigFile)
+		in.SourceName, in.AccessErr = in.Query.Get("source"), checkAccessWithoutSecret(r)
 		if in.Body, err = readEventBody(w, r); err != nil {
 			return reply, err
 		}

@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
 )
-
-const rollbackPattern = "POST " + dashboard.WatchPathPrefix + "{watch}/rollback"
 
 // handlePageRollback orders what the form names, so that an old page can't roll back a newer version.
 func (a *apiServer) handlePageRollback(w http.ResponseWriter, r *http.Request) error {

@@ -78,7 +78,10 @@ func (l *secretLimiter) admit(client netip.Prefix, provenBytes int) bool {
 type sender struct {
 	limiter *secretLimiter
 	client  netip.Prefix
-	secret  EventSecret // which it was recognized by, if any
+	pattern string // of the route that it asks for
+	// isAtPrivateDaemon is only set for a request without a credential. Being local then counts as one.
+	isAtPrivateDaemon bool
+	secret            EventSecret // which it was recognized by, if any
 	// matchedPassword spares a second bcrypt, which would keep a core busy for a command that polls.
 	matchedPassword [sha256.Size]byte
 	// A request counts once, however often it is checked.
@@ -91,6 +94,8 @@ func senderOf(r *http.Request) *sender {
 	s, _ := r.Context().Value(senderKey{}).(*sender)
 	return cmp.Or(s, &sender{})
 }
+
+func (s *sender) hasPassword() bool { return s.matchedPassword != [sha256.Size]byte{} }
 
 // throttle takes the same number as admit.
 func (s *sender) throttle(provenBytes int) error {

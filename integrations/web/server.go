@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
+	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	toolkit "github.com/prometheus/exporter-toolkit/web"
 
 	"github.com/bakewatch/bakewatch/internal/panics"
@@ -20,22 +19,25 @@ import (
 
 // ServerConfig configures the server.
 type ServerConfig struct {
-	ListenAddress         string // host:port; port 0 means any free port
-	WebConfigFile         string // optional, with TLS and passwords in exporter-toolkit's format
-	ServedMetricsRegistry *prometheus.Registry
-	CheckHealthy          func() error                // says why the daemon doesn't work at all; nil: it always does
-	CheckReady            func() error                // says why the daemon doesn't accept events; a standby is ready
-	ReloadConfigAndPlans  func(context.Context) error // reloads the daemon's file and the plans
-	MountedHandlers       MountedHandlers
-	RequestReadTimeout    time.Duration // for reading a whole request; default: 1m
-	Log                   *slog.Logger
+	APIAndPagesConfig
+	ListenAddress        string                      // host:port; port 0 means any free port
+	CheckHealthy         func() error                // says why the daemon doesn't work at all; nil: it always does
+	CheckReady           func() error                // says why the daemon doesn't accept events; a standby is ready
+	ReloadConfigAndPlans func(context.Context) error // reloads the daemon's file and the plans
+	RequestReadTimeout   time.Duration               // for reading a whole request; default: 1m
+
+	// Each of these is optional.
+	Metrics, EmbeddedPrometheus, SlackCallback, PagerDutyWebhook http.Handler
 
 	AllowedHosts   []string       // public names of this server; "*.example.com" matches all below it
 	TrustedProxies []netip.Prefix // their X-Forwarded-For names the client
 
-	RequiresLogin bool                 // for all reading, also without passwords
-	ListSecrets   func() []EventSecret // optional; of equal secrets, the first counts
-	OnWrongSecret func(kind string)    // optional; the kind is "token" or "password"
+	// IsPublic is asked for each request, because the web config file can gain users.
+	IsPublic               func(hasPasswords bool) bool
+	RequiresLogin          bool                 // require_login = true is written
+	AllowsAnonymousReading bool                 // require_login = false is written
+	ListSecrets            func() []EventSecret // optional; of equal secrets, the first counts
+	OnWrongSecret          func(kind string)    // optional; the kind is "token" or "password"
 }
 
 // Server is a listening HTTP server.
@@ -56,15 +58,22 @@ func NewListeningServer(ctx context.Context, cfg ServerConfig) (*Server, error) 
 	if err != nil {
 		return nil, fmt.Errorf("listen for HTTP: %w", err)
 	}
-	s := &Server{cfg: cfg}
-	mux := s.newMux()
+	api := newAPIServer(cfg)
+	s, door := &Server{cfg: api.ServerConfig}, newDoor(api, api.listRoutes())
 	// The timeouts keep slow clients from exhausting connections: some handlers need no password.
-	s.httpServer = &http.Server{Handler: withRecovery(mux), ReadHeaderTimeout: 10 * time.Second, ReadTimeout: cmp.Or(cfg.RequestReadTimeout, time.Minute), IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
+	s.httpServer = &http.Server{Handler: door.mux, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: cmp.Or(cfg.RequestReadTimeout, time.Minute), IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
 	s.listener = &beforeFirstAcceptListener{Listener: listener, beforeFirstAccept: func() {
-		password := s.withRequiredLogin(mux, newPasswordLimiter(cfg, s.httpServer.Handler))
-		s.httpServer.Handler = s.withHostCheck(mux, s.withTokens(mux, newSecretLimiter(cfg), cfg.MountedHandlers.newPasswordHandlerWithExceptions(mux, password)))
+		door.toolkit = s.httpServer.Handler
+		s.httpServer.Handler = withRecovery(door)
 	}}
 	return s, nil
+}
+
+// GuardProfiles puts the door in front of Go's profiles, which are served on a port of their own.
+func GuardProfiles(cfg ServerConfig, profiles http.Handler) http.Handler {
+	api := newAPIServer(cfg)
+	api.profiles = profiles
+	return newDoor(api, slices.DeleteFunc(api.listRoutes(), func(r route) bool { return r.pattern != profilesPattern }))
 }
 
 // Addr returns the host:port that it listens on.
@@ -89,24 +98,9 @@ func (s *Server) Run(ctx context.Context) error {
 	return nil
 }
 
-func (s *Server) newMux() *http.ServeMux {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(s.cfg.ServedMetricsRegistry, promhttp.HandlerOpts{Registry: s.cfg.ServedMetricsRegistry}))
-	mux.HandleFunc("GET /-/healthy", s.handleHealthy)
-	mux.HandleFunc("GET /-/ready", s.handleReady)
-	mux.HandleFunc("POST /-/reload", s.handleReload)
-	mux.HandleFunc("PUT /-/reload", s.handleReload)
-	for _, mounted := range []map[string]http.Handler{s.cfg.MountedHandlers.PasswordProtectedHandlers, s.cfg.MountedHandlers.SelfAuthenticatingHandlers} {
-		for pattern, h := range mounted {
-			mux.Handle(pattern, h)
-		}
-	}
-	return mux
-}
-
-func (s *Server) handleHealthy(w http.ResponseWriter, _ *http.Request) {
-	if s.cfg.CheckHealthy != nil {
-		if err := s.cfg.CheckHealthy(); err != nil {
+func (a *apiServer) handleHealthy(w http.ResponseWriter, _ *http.Request) {
+	if a.CheckHealthy != nil {
+		if err := a.CheckHealthy(); err != nil {
 			writeText(w, http.StatusServiceUnavailable, "not healthy: "+err.Error())
 			return
 		}
@@ -114,20 +108,20 @@ func (s *Server) handleHealthy(w http.ResponseWriter, _ *http.Request) {
 	writeText(w, http.StatusOK, "healthy")
 }
 
-func (s *Server) handleReady(w http.ResponseWriter, _ *http.Request) {
-	if err := s.cfg.CheckReady(); err != nil {
+func (a *apiServer) handleReady(w http.ResponseWriter, _ *http.Request) {
+	if err := a.CheckReady(); err != nil {
 		writeText(w, http.StatusServiceUnavailable, "not ready: "+err.Error())
 		return
 	}
 	writeText(w, http.StatusOK, "ready")
 }
 
-func (s *Server) handleReload(w http.ResponseWriter, r *http.Request) {
+func (a *apiServer) handleReload(w http.ResponseWriter, r *http.Request) {
 	if err := http.NewCrossOriginProtection().Check(r); err != nil {
 		writeText(w, http.StatusForbidden, errCrossOrigin.Error())
 		return
 	}
-	if err := s.cfg.ReloadConfigAndPlans(r.Context()); err != nil {
+	if err := a.ReloadConfigAndPlans(r.Context()); err != nil {
 		writeText(w, http.StatusInternalServerError, err.Error())
 		return
 	}
@@ -147,4 +141,18 @@ func withRecovery(next http.Handler) http.Handler {
 		defer panics.Recover(func(err error) { http.Error(w, err.Error(), http.StatusInternalServerError) })
 		next.ServeHTTP(w, r)
 	})
+}
+
+// beforeFirstAcceptListener calls beforeFirstAccept before the first connection. exporter-toolkit adds its password
+// check to the server's handler just before that, and offers no other way to put a handler in front of the check.
+type beforeFirstAcceptListener struct {
+	net.Listener
+	once              sync.Once
+	beforeFirstAccept func()
+}
+
+// Accept implements net.Listener.
+func (g *beforeFirstAcceptListener) Accept() (net.Conn, error) {
+	g.once.Do(g.beforeFirstAccept)
+	return g.Listener.Accept()
 }

@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bakewatch/bakewatch/integrations/web"
 )
@@ -21,10 +18,11 @@ import (
 func startServerAndReturnURL(t *testing.T, change func(*web.ServerConfig)) string {
 	t.Helper()
 	cfg := web.ServerConfig{
-		ListenAddress: "127.0.0.1:0", ServedMetricsRegistry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler),
+		ListenAddress: "127.0.0.1:0", Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "bakewatch_things_total 0") }),
 		CheckReady: func() error { return nil }, ReloadConfigAndPlans: func(context.Context) error { return nil },
 	}
 	change(&cfg)
+	cfg.IsPublic = func(hasPasswords bool) bool { return hasPasswords || cfg.LoginService != nil }
 	ctx, stop := context.WithCancel(t.Context())
 	server, err := web.NewListeningServer(ctx, cfg)
 	if err != nil {
@@ -64,10 +62,7 @@ func TestOperationalEndpoints(t *testing.T) {
 		c.CheckReady = func() error { return errors.New("the store is full") }
 		c.ReloadConfigAndPlans = func(context.Context) error { return errors.New("plans/a.toml:3:1: unknown key") }
 	}
-	healthy := func(c *web.ServerConfig) {
-		c.ServedMetricsRegistry.MustRegister(prometheus.NewCounter(prometheus.CounterOpts{Name: "bakewatch_things_total"}))
-		c.MountedHandlers.PasswordProtectedHandlers = map[string]http.Handler{"/prometheus/": http.NotFoundHandler()}
-	}
+	healthy := func(c *web.ServerConfig) { c.EmbeddedPrometheus = http.NotFoundHandler() }
 	for name, c := range map[string]struct {
 		config       func(*web.ServerConfig)
 		method, path string
@@ -100,14 +95,14 @@ func TestOccupiedPortIsAnError(t *testing.T) {
 }
 
 func TestSlowRequestsTimeOut(t *testing.T) {
-	for _, path := range []string{"/called/back", "/-/reload"} {
+	for _, path := range []string{"/api/v1/slack/actions", "/-/reload"} {
 		base := startServerAndReturnURL(t, func(c *web.ServerConfig) {
 			c.RequestReadTimeout, c.WebConfigFile = 100*time.Millisecond, writeBasicAuthWebConfigFile(t)
-			c.MountedHandlers.SelfAuthenticatingHandlers = map[string]http.Handler{"POST /called/back": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			c.SlackCallback = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if _, err := io.ReadAll(r.Body); err != nil {
 					w.WriteHeader(http.StatusRequestTimeout)
 				}
-			})}
+			})
 		})
 		conn, err := net.DialTimeout("tcp", strings.TrimPrefix(base, "http://"), 5*time.Second)
 		if err != nil {

@@ -85,6 +85,7 @@ type Sources struct {
 type Viewer struct {
 	Person       string // empty: not known
 	CanLogOut    bool
+	LoginLink    string // for a viewer who isn't known; empty if there is no way to log in
 	CanClaimName bool   // any name is believed, because the request comes from this machine
 	OnlyQuestion uint64 // set if the person is known by a link, which answers only this question
 	VoteRefusal  string // why the vote that led to this page didn't count, in full sentences

@@ -23,7 +23,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/exec"
 	"github.com/bakewatch/bakewatch/integrations/log"
 	"github.com/bakewatch/bakewatch/integrations/oidc"
-	"github.com/bakewatch/bakewatch/integrations/oidc/oidctest"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -82,6 +81,9 @@ func writeTestConfigFiles(t *testing.T, folder, settings string) Config {
 	users := "basic_auth_users:\n"
 	for _, user := range []string{"ana", "bea", "dan", "max", "eve"} {
 		users += "  " + user + ": " + string(hash) + "\n"
+	}
+	if !strings.Contains(settings, "web_config_file") {
+		settings = "require_login = false\n" + settings // the tests read their watches over HTTP
 	}
 	text := "plans = ['plans/*.toml']\ncluster = 'main'\n[nats]\nstore = 'nats'\nlisten = '127.0.0.1:0'\n[prometheus.main]\nurl = 'http://127.0.0.1:9'\n" +
 		"[http]\nlisten = '127.0.0.1:0'\nexternal_url = 'https://bakewatch.example'\n" + settings + testPeopleTOML
@@ -229,24 +231,6 @@ func TestHTTPCommandsNeedKnownPerson(t *testing.T) {
 	} {
 		if status, text := sendTestHTTPRequestToDaemon(t, d, "POST", web.APIPathPrefix+test.path, test.body, test.as); status != test.status || !strings.Contains(text, test.says) {
 			t.Errorf("%s: %d %s, want %d with %q", test.what, status, text, test.status, test.says)
-		}
-	}
-}
-
-func TestCallbacksAndLoginNeedNoPassword(t *testing.T) {
-	at := oidctest.StartFakeProvider(t, testLoginCallbackURL)
-	d, _ := startTestDaemon(t, writeAndLoadOIDCTestConfig(t, t.TempDir(), at, "web_config_file = 'web.yml'\n"))
-	open := slices.Sorted(maps.Keys(d.newHTTPHandlers().SelfAuthenticatingHandlers))
-	if want := []string{"/answer/{token...}", "/events", "/events/", "GET /assets/", "GET /callback", "GET /login", "GET /question/{watch}", "POST /api/v1/pagerduty/webhook", "POST /api/v1/slack/actions", "POST /logout"}; !slices.Equal(open, want) {
-		t.Errorf("paths without a password: %q", open)
-	}
-	for _, path := range []string{"/api/v1/pagerduty/webhook", "/api/v1/slack/actions"} {
-		expectTrueEventually(t, path+" is served", func() bool {
-			status, text := sendTestHTTPRequestToDaemon(t, d, "POST", path, "{}", func(*http.Request) {})
-			return status != http.StatusServiceUnavailable && text != "Unauthorized\n" // the text of the password check
-		})
-		if status, text := sendTestHTTPRequestToDaemon(t, d, "GET", path, "", func(*http.Request) {}); status != http.StatusUnauthorized {
-			t.Errorf("GET %s: %d %s", path, status, text)
 		}
 	}
 }

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/journalfeed"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/arming"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
@@ -29,10 +27,8 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"
-	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
-	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/internal/outage"
@@ -142,7 +138,7 @@ func (d *Daemon) startProfiling(ctx context.Context) error {
 	if address == "" {
 		return nil
 	}
-	server, err := startProfilingServer(ctx, address)
+	server, err := startProfilingServer(ctx, address, d.newDoorConfig())
 	if err != nil {
 		return err
 	}
@@ -262,13 +258,7 @@ func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 		Conn: d.natsConn, Journal: d.journal, Facts: d.factStore, History: d.pages.history, Belongs: d.partition.BelongsInHistory, IsActive: d.role.isActive.Load, Log: d.cfg.Log,
 	}
 	d.preparations = &intake.Preparations{Receiver: d.intake, OnCall: d.onCallTracker, ActiveOwner: d.role.ownerIfActiveReplica}
-	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
-		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
-		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
-		RequiresLogin: d.cfg.DaemonConfigAtStart.HTTP.RequiresLogin, OnWrongSecret: d.metrics.CountWrongSecret,
-		ListSecrets:           func() []web.EventSecret { return d.settings.Load().ListSecrets() },
-		ServedMetricsRegistry: d.metrics.Registry, CheckHealthy: d.natsConn.CheckEmbeddedStore, CheckReady: d.health.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
-	})
+	d.webServer, err = web.NewListeningServer(ctx, d.newWebConfig())
 	return err
 }
 
@@ -368,33 +358,6 @@ func (d *Daemon) keepHistory(ctx context.Context) error {
 	case <-time.After(maxHistoryDelay):
 	}
 	return d.rows.Run(ctx)
-}
-
-// newHTTPHandlers returns the API, events, the embedded Prometheus, and the callbacks of Slack and
-// PagerDuty. Callbacks are authenticated by their signature. Every replica serves the API, but only the leader can answer.
-func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
-	options := d.cfg.DaemonConfigAtStart.HTTP
-	cfg := web.APIAndPagesConfig{
-		Dashboard: d.pages.newDashboard(), PreparationReceiver: d.preparations, ListProtection: d.pages.listProtection, Partition: d.partition.Name,
-		JournalReader: journalfeed.Feed{Conn: d.natsConn, Journal: d.journal, IsShown: d.partition.BelongsInHistory, Lister: d.rows},
-		LocalDeskIfActiveReplica: func(ctx context.Context) (watcher.Desk, error) {
-			owner, err := d.role.ownerIfActiveReplica(ctx)
-			return d.newHistoryDesk(owner), err
-		},
-		WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
-		IdentifyPersonByProof: d.settings.Identify, OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: d.role.recordUnprovenVote, LoginService: d.identities.newLoginService(), Log: d.cfg.Log,
-	}
-	if options.ExternalURL != "" {
-		cfg.LoadLinkSigner = d.identities.newLinkSigner
-	}
-	mounts := web.NewAPIAndPageHandlers(cfg)
-	mounts.SelfAuthenticatingHandlers["POST "+slack.InteractionCallbackPath] = http.HandlerFunc(d.callbacks.handleSlackCallback)
-	mounts.SelfAuthenticatingHandlers["POST "+pagerduty.WebhookPath] = http.HandlerFunc(d.callbacks.handlePagerDutyWebhook)
-	mounts.MountEventReceiver(d.intake, d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile)
-	if len(d.embeddedPrometheusServers) > 0 {
-		mounts.PasswordProtectedHandlers["/prometheus/"] = web.RequirePasswordOrLocalClient(d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile, d.embeddedPrometheusServers[0].NewLimitedHandler())
-	}
-	return mounts
 }
 
 // keepActivePodLabelCurrent shows Kubernetes whether this replica can answer people.

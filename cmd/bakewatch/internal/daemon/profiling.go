@@ -8,9 +8,11 @@ import (
 	"net/http/pprof"
 	"net/url"
 	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/web"
 )
 
-// This file serves Go's profiles. They need no login and cost CPU, so they get a loopback address of their own.
+// This file serves Go's profiles. They cost CPU, so they get a loopback address of their own.
 
 const profilingHeaderTimeout = 10 * time.Second
 
@@ -23,14 +25,14 @@ type profilingServer struct {
 }
 
 // startProfilingServer listens on the address, which the config has checked.
-func startProfilingServer(ctx context.Context, address string) (*profilingServer, error) {
+func startProfilingServer(ctx context.Context, address string, door web.ServerConfig) (*profilingServer, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("pprof_listen in [http]: %w", err)
 	}
 	s := &profilingServer{
 		Address: listener.Addr().String(),
-		http:    &http.Server{Handler: requireLocalHost(newProfilingRoutes()), ReadHeaderTimeout: profilingHeaderTimeout},
+		http:    &http.Server{Handler: requireLocalHost(web.GuardProfiles(door, newProfilingRoutes())), ReadHeaderTimeout: profilingHeaderTimeout},
 		stopped: make(chan struct{}),
 	}
 	go func() {

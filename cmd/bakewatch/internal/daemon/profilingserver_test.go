@@ -5,10 +5,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/bakewatch/bakewatch/integrations/web"
 )
 
 func TestProfilesAreOnlyForLocalNames(t *testing.T) {
-	s, err := startProfilingServer(t.Context(), "127.0.0.1:0")
+	private := web.ServerConfig{IsPublic: func(bool) bool { return false }}
+	s, err := startProfilingServer(t.Context(), "127.0.0.1:0", private)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +29,7 @@ func TestProfilesAreOnlyForLocalNames(t *testing.T) {
 			t.Errorf("%s gets %.60s", host, body)
 		}
 	}
-	if _, err := startProfilingServer(t.Context(), s.Address); err == nil || !strings.Contains(err.Error(), "pprof_listen") {
+	if _, err := startProfilingServer(t.Context(), s.Address, private); err == nil || !strings.Contains(err.Error(), "pprof_listen") {
 		t.Errorf("with a port that is in use: %v", err)
 	}
 }

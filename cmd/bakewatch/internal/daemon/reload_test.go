@@ -138,7 +138,7 @@ func TestReloadAppliesWhatWorksAndNamesTheRest(t *testing.T) {
 		"the replacement fails":           {newToolTOML, "new", "room", "old", []string{"executor.new:", wholeFile, stalePlan}},
 		"a group needs the failed one":    {oldToolsTOML + badChat + "group.oncall.page = ['other']", "old", "team", "old", []string{"channel.other:", wholeFile}},
 		"a restart holds up nothing else": {working + "http.require_login = true\nprometheus.second.url = 'URL'", "new", "room", "new", []string{"http.require_login: restart", "prometheus.second: restart"}},
-		"a default is written out":        {oldToolsTOML + "http.require_login = false", "old", "team", "old", nil},
+		"a default is written out":        {oldToolsTOML + "http.believe_local = false", "old", "team", "old", nil},
 		"a new subject":                   {oldToolsTOML + "events.cd.subject = 'cd.>'", "old", "team", "old", []string{"events.cd.subject: restart"}},
 	} {
 		t.Run(name, func(t *testing.T) {

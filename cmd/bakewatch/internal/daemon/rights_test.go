@@ -114,9 +114,6 @@ func TestATokenHasOnlyItsRightsAndServices(t *testing.T) {
 			h.expectAs("reader", "/", "", 401, "")
 			h.expectAs("all", "/api/v1/disarm", `{"service": "*"}`, 401, "")
 			h.expectAs("all", "/-/reload", "{}", 401, "")
-			if name == "require_login" {
-				h.expectAs("", "/-/ready", "", 200, "")
-			}
 		})
 	}
 }

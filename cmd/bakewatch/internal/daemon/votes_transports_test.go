@@ -170,7 +170,7 @@ func startVoteTestDaemonRequiringProof(t *testing.T, newCases func([]testVoteTra
 		{name: "NATS without one", authMethod: authority.AuthClaimedLocalName, voteChoiceToSend: authority.ChoiceRollBack, identityStatusByRole: map[testVoterRole]testVoterIdentityStatus{voterRoleWithoutAccount: identityStatusUnproven, voterRoleUnknownPerson: identityStatusUnproven}, sendVote: p.voteByUnsignedNATS},
 		{
 			name: "a password", authMethod: authority.AuthBasic, voteChoiceToSend: authority.ChoiceRollBack, sendVote: p.voteByPassword,
-			identityStatusByRole: map[testVoterRole]testVoterIdentityStatus{voterRoleWithoutAccount: identityStatusKnownToExternalServiceOnly, voterRoleUnknownPerson: identityStatusRejectedNoMetric}, expectedErrorTextOverrideByRole: map[testVoterRole]string{voterRoleUnknownPerson: "Unauthorized"},
+			identityStatusByRole: map[testVoterRole]testVoterIdentityStatus{voterRoleWithoutAccount: identityStatusKnownToExternalServiceOnly, voterRoleUnknownPerson: identityStatusRejectedNoMetric}, expectedErrorTextOverrideByRole: map[testVoterRole]string{voterRoleUnknownPerson: "the user or password is wrong"},
 		},
 		{
 			name: "a token of an OpenID provider", authMethod: authority.AuthOIDC, voteChoiceToSend: authority.ChoiceRollBack, sendVote: p.voteByOIDCToken,

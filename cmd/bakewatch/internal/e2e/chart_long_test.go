@@ -292,7 +292,7 @@ config: http.require_login = false`)
 	if lane, _ := d.SelectWorkload(w); lane.Service == "" {
 		t.Error("the label has changed")
 	}
-	if d.HTTP.RequiresLogin || d.HTTP.WebConfigFile == "" {
+	if d.HTTP.IsLoginRequired() || d.HTTP.WebConfigFile == "" {
 		t.Errorf("[http] is %+v, want only require_login changed", d.HTTP)
 	}
 }

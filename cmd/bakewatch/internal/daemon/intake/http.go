@@ -111,10 +111,14 @@ func checkPathWithoutSecret(f *settings.Snapshot, path string, accessErr error) 
 	if f.DaemonConfig.SignatureRequirements.RequiresSignatures() {
 		accessErr = errors.New("[trust] requires signatures")
 	}
-	if accessErr != nil {
-		return unverifiedRequestError{http.StatusForbidden, fmt.Errorf("this path has no secret, and %w; send the event to an [events.NAME] with secret_file or token_file", accessErr)}
+	if accessErr == nil {
+		return nil
 	}
-	return nil
+	status := web.StatusOfError(accessErr) // some clients send their password only after a 401
+	if status != http.StatusUnauthorized && status != http.StatusTooManyRequests {
+		status = http.StatusForbidden
+	}
+	return unverifiedRequestError{status, fmt.Errorf("this path has no secret, and %w; send the event to an [events.NAME] with secret_file or token_file", accessErr)}
 }
 
 var credentialParameterName = regexp.MustCompile(`(?i)token|secret|passw|^(api.?)?key$|^auth$|^sig(nature)?$`)
