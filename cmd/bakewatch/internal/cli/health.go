@@ -22,7 +22,7 @@ func newHealthCommand(p *Program) *cobra.Command {
 		Use:   "health",
 		Short: "Check the daemon on this machine, for container health checks",
 		Long: `Check over HTTP that the daemon on this machine runs. Exits 0 if it does, otherwise 1. A daemon that
-asks for a password or a certificate counts as running.
+asks for a certificate counts as running.
 
 With --ready, its API must also answer, its store must be there, and no service's journal entries may be damaged.
 A standby is ready while the active replica answers.`,
@@ -60,10 +60,9 @@ func (q healthCheckRequest) endpointURL() string {
 	return q.baseURL + "/-/healthy"
 }
 
-// isHealthyStatus accepts a daemon that asks for a password, unless its readiness is checked.
+// isHealthyStatus accepts a daemon that asks for a certificate, unless its readiness is checked.
 func (q healthCheckRequest) isHealthyStatus(status int) bool {
-	return status == http.StatusOK ||
-		!q.requiresReadiness && (status == http.StatusUnauthorized || status == http.StatusForbidden)
+	return status == http.StatusOK || !q.requiresReadiness && status == http.StatusForbidden
 }
 
 func (p *Program) checkHealth(ctx context.Context, q healthCheckRequest) error {
@@ -79,11 +78,8 @@ func (p *Program) checkHealth(ctx context.Context, q healthCheckRequest) error {
 	if err := p.printHealthResponse(q.isHealthyStatus(status), status, said); err != nil {
 		return err
 	}
-	switch {
-	case q.isHealthyStatus(status):
+	if q.isHealthyStatus(status) {
 		return nil
-	case status == http.StatusUnauthorized:
-		return withErrorHint(errors.New("the daemon runs, but returned status 401: --ready can't log in"), `leave out --ready, or ask /-/ready with a login, as with "curl -u NAME"`)
 	}
 	return fmt.Errorf("%s returned status %d", q.endpointURL(), status)
 }

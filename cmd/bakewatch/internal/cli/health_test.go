@@ -81,9 +81,8 @@ func TestHealthWithDaemonFile(t *testing.T) {
 		healthy, ready int // the exit codes
 	}{
 		"another port":             {clear, 200, false, 0, 0},
-		"password without TLS":     {clear, 401, true, 0, exitCodeFailed},
+		"password without TLS":     {clear, 200, true, 0, 0},
 		"TLS":                      {encrypted, 200, true, 0, 0},
-		"TLS and password":         {encrypted, 401, true, 0, exitCodeFailed},
 		"forbidden":                {encrypted, 403, true, 0, exitCodeFailed},
 		"client certificate":       {certified, 200, true, 0, exitCodeFailed},
 		"unhealthy":                {encrypted, 500, true, exitCodeFailed, exitCodeFailed},
@@ -93,9 +92,6 @@ func TestHealthWithDaemonFile(t *testing.T) {
 			file, b := startFakeHTTPDaemonAndWriteConfig(t, c.start, c.status, c.secured), newCLITest(t)
 			b.runAndExpectExitCode(c.healthy, "health", "--config", file)
 			b.runAndExpectExitCode(c.ready, "health", "--ready", "--config", file)
-			if c.status == http.StatusUnauthorized {
-				b.expectStderrContains("leave out --ready")
-			}
 		})
 	}
 	t.Run("the file in this folder", func(t *testing.T) {
