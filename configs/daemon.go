@@ -132,11 +132,11 @@ type TLSFiles struct {
 type HTTPServerConfig struct {
 	ListenAddress               string           `toml:"listen" doc:"Address to listen on, as host:port."`
 	WebConfigFile               string           `toml:"web_config_file" doc:"TLS and basic auth, in the format of Prometheus' exporter toolkit."`
-	TrustLocalRequests          bool             `toml:"believe_local" doc:"Without logins, trust the names that requests from this machine give. Never use it behind a proxy."`
+	TrustLocalRequests          bool             `toml:"believe_local" doc:"Trust the names that requests from this machine give. Not allowed on a public daemon."`
 	ExternalURL                 string           `toml:"external_url" doc:"Public address of this server for links in messages, such as \"https://bakewatch.example.com\"."`
 	AllowedHosts                []string         `toml:"allowed_hosts" doc:"More host names under which clients reach this server, such as \"bakewatch.monitoring\" or \"*.example.com\"."`
 	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password or token was wrong."`
-	RequiresLogin               *bool            `toml:"require_login" doc:"All reading needs a password, an OpenID login or a token that may read."`
+	RequiresLogin               *bool            `toml:"require_login" doc:"With true, the daemon is public, and /metrics needs a credential too. With false, everyone may read a public daemon."`
 	GuardsReady                 bool             `toml:"guard_ready" doc:"If /events has a secret, bakewatch ready needs a secret too. Default: true in edition 2027."`
 	ProfilingAddress            string           `toml:"pprof_listen" doc:"Loopback address that serves /debug/pprof, such as \"127.0.0.1:6060\". Without it, there are no profiles."`
 	OIDCSectionDecodedElsewhere decodedElsewhere `toml:"oidc" doc:"Login with OpenID Connect."`
