@@ -29,7 +29,8 @@ const (
 	maxRememberedClients = 10_000
 )
 
-var errTooManyWrongPasswords = errors.New("too many wrong passwords: try again in " + wrongPasswordInterval.String())
+// ErrTooManyWrongPasswords refuses a client that is throttled for a user.
+var ErrTooManyWrongPasswords = errors.New("too many wrong passwords: try again in " + wrongPasswordInterval.String())
 
 // passwordLimiter answers wrong passwords before they reach exporter-toolkit, where all clients wait in
 // one queue for their hashes. It counts by client and user, because clients may share an address.
@@ -70,7 +71,7 @@ func (l *passwordLimiter) check(r *http.Request, hashesByUser map[string]string)
 		return fmt.Errorf("%w: the user or password is wrong", ErrNoCredential)
 	}
 	time.Sleep(wrongPasswordDelay) // slows down clients that try again at once
-	return errTooManyWrongPasswords
+	return ErrTooManyWrongPasswords
 }
 
 func (l *passwordLimiter) getOrCreateAttempts(client netip.Prefix, user string) *passwordAttempts {

@@ -26,7 +26,7 @@ func TestWrongPasswordsLimitOnlyTheirClientAndUser(t *testing.T) {
 			from := &sender{limiter: &secretLimiter{}, client: clientNetwork(r, proxies)}
 			got := http.StatusOK
 			if err := limiter.check(r.WithContext(context.WithValue(r.Context(), senderKey{}, from)), users); err != nil {
-				got = StatusOfError(err)
+				got = newProblem(err).Status
 			}
 			if got != want {
 				t.Errorf("%s from %s: got %d, want %d", user, forwardedFor, got, want)

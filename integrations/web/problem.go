@@ -82,7 +82,7 @@ var problemsByError = []struct {
 }{
 	{errInvalidRequest, http.StatusBadRequest, CodeInvalid, "Invalid request", "See " + APIPathPrefix + "openapi.json."},
 	{ErrTooManyWrongSecrets, http.StatusTooManyRequests, codeForbidden, "Too many wrong tokens", "Check the token, and try again."},
-	{errTooManyWrongPasswords, http.StatusTooManyRequests, codeForbidden, "Too many wrong passwords", "Check the password, and try again."},
+	{ErrTooManyWrongPasswords, http.StatusTooManyRequests, codeForbidden, "Too many wrong passwords", "Check the password, and try again."},
 	{ErrNoCredential, http.StatusUnauthorized, CodeNotLoggedIn, "Not logged in", "Send a password or token."},
 	{errLoginRequired, http.StatusUnauthorized, CodeNotLoggedIn, "Not logged in", "Log in at " + LoginPath + ", or send a password or token. [http] in the config file says which of them work."},
 	{
@@ -105,9 +105,6 @@ var problemsByError = []struct {
 	{errProviderUnavailable, http.StatusServiceUnavailable, codeUnavailable, "Login unavailable", "Try again later. If it keeps failing, check the OpenID provider."},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, codeUnavailable, "Timeout", "Try again. If it keeps failing, see the daemon's log."},
 }
-
-// StatusOfError returns the HTTP status with which the API answers an error.
-func StatusOfError(err error) int { return newProblem(err).Status }
 
 func newProblem(err error) Problem {
 	for _, p := range problemsByError {

@@ -35,7 +35,7 @@ func (a *apiServer) refuseGate(w http.ResponseWriter, r *http.Request, err error
 
 // reportGateIfRefused passes on no text of the request.
 func (a *apiServer) reportGateIfRefused(r *http.Request, err error) {
-	switch StatusOfError(err) {
+	switch newProblem(err).Status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
 		from := senderOf(r)
 		a.OnRefusedGate(from.pattern, from.client.Addr())
@@ -64,7 +64,7 @@ func (a *apiServer) loginURLLeadingBackTo(r *http.Request) string {
 
 // setAuthChallengeIfLoginRequired sets WWW-Authenticate if the error is a missing login.
 func (a *apiServer) setAuthChallengeIfLoginRequired(w http.ResponseWriter, err error) {
-	if StatusOfError(err) != http.StatusUnauthorized {
+	if newProblem(err).Status != http.StatusUnauthorized {
 		return
 	}
 	if a.isPasswordRequired() {

@@ -105,20 +105,22 @@ func authenticateEventRequest(f *settings.Snapshot, in web.EventRequest, source 
 }
 
 func checkPathWithoutSecret(f *settings.Snapshot, path string, accessErr error) error {
-	if path != web.EventsPath && f.EventCatalog().SourceByPath(path) == nil {
+	refuse := func(status int, reason error) error {
+		return unverifiedRequestError{status, fmt.Errorf("this path has no secret, and %w; send the event to an [events.NAME] with secret_file or token_file", reason)}
+	}
+	switch {
+	case errors.Is(accessErr, web.ErrNoCredential): // some clients send their password only after this status
+		return refuse(http.StatusUnauthorized, accessErr)
+	case errors.Is(accessErr, web.ErrTooManyWrongPasswords):
+		return refuse(http.StatusTooManyRequests, accessErr)
+	case path != web.EventsPath && f.EventCatalog().SourceByPath(path) == nil:
 		return unverifiedRequestError{http.StatusNotFound, errors.New("no source has this path; add [events.NAME] to the config file")}
+	case f.DaemonConfig.SignatureRequirements.RequiresSignatures():
+		return refuse(http.StatusForbidden, errors.New("[trust] requires signatures"))
+	case accessErr != nil:
+		return refuse(http.StatusForbidden, accessErr)
 	}
-	if f.DaemonConfig.SignatureRequirements.RequiresSignatures() {
-		accessErr = errors.New("[trust] requires signatures")
-	}
-	if accessErr == nil {
-		return nil
-	}
-	status := web.StatusOfError(accessErr) // some clients send their password only after a 401
-	if status != http.StatusUnauthorized && status != http.StatusTooManyRequests {
-		status = http.StatusForbidden
-	}
-	return unverifiedRequestError{status, fmt.Errorf("this path has no secret, and %w; send the event to an [events.NAME] with secret_file or token_file", accessErr)}
+	return nil
 }
 
 var credentialParameterName = regexp.MustCompile(`(?i)token|secret|passw|^(api.?)?key$|^auth$|^sig(nature)?$`)
