@@ -25,7 +25,9 @@ func TestAnUnusualPathBorrowsNoOpenRoute(t *testing.T) {
 		"GET /assets/../metrics", "GET /assets/%2e%2e/metrics", "GET /assets/..%2fmetrics", "GET //metrics", "POST /login/../-/reload", "GET /assets/x/../../prometheus/",
 	} {
 		method, path, _ := strings.Cut(line, " ")
-		if response, text := (testHTTPRequest{method: method, path: path}).send(t, base); response.StatusCode < http.StatusMultipleChoices {
+		response, text := testHTTPRequest{method: method, path: path}.send(t, base)
+		isMissingAsset := strings.HasPrefix(path, "/assets/") && response.StatusCode == http.StatusNotFound
+		if response.StatusCode != http.StatusUnauthorized && !isMissingAsset {
 			t.Errorf("%s: %d %s", line, response.StatusCode, text)
 		}
 	}
