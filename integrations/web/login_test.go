@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,10 +51,22 @@ func (i *fakeIdentityProvider) ExchangeCode(_ context.Context, code, nonce, veri
 	return person, i.returnedError
 }
 
+type fakeLogouts struct{ ended sync.Map }
+
+func (l *fakeLogouts) EndSession(_ context.Context, id string, _ time.Duration) error {
+	l.ended.Store(id, true)
+	return nil
+}
+
+func (l *fakeLogouts) HasSessionEnded(_ context.Context, id string) (bool, error) {
+	_, hasEnded := l.ended.Load(id)
+	return hasEnded, nil
+}
+
 // newLoginService returns a login service without TLS.
 func newLoginService(at web.IdentityProvider) *web.LoginService {
 	return &web.LoginService{
-		IdentityProvider: at, ProviderSettingsID: "issuer", ExternalURL: "http://127.0.0.1", SessionDuration: time.Hour,
+		IdentityProvider: at, ProviderSettingsID: "issuer", ExternalURL: "http://127.0.0.1", SessionDuration: time.Hour, Logouts: &fakeLogouts{},
 		LoadCookieKey: func(context.Context) ([]byte, error) { return []byte(strings.Repeat("k", web.SecretKeyLength)), nil },
 	}
 }
@@ -298,18 +311,18 @@ func TestTokensAndPasswords(t *testing.T) {
 		"token, passwords configured":                      {file, &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-ana"}, "", 200, 200},
 		"invalid token":                                    {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer nonsense"}, "", 401, 401},
 		"invalid token, passwords configured":              {file, &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer nonsense"}, "", 401, 401},
-		"token of an unknown person":                       {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-eve"}, "", 200, 200},
+		"token of an unknown person":                       {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-eve"}, "", 403, 403},
 		"token of an unknown person, passwords configured": {file, &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-eve"}, "", 403, 403},
-		"no credentials":                                   {"", &fakeIdentityProvider{}, nil, "", 401, 200},
+		"no credentials":                                   {"", &fakeIdentityProvider{}, nil, "", 401, 401},
 		"no credentials, passwords configured":             {file, &fakeIdentityProvider{}, nil, "", 401, 401},
 		"password":                                         {file, &fakeIdentityProvider{}, nil, "secret", 200, 200},
 		"wrong password":                                   {file, &fakeIdentityProvider{}, nil, "guess", 401, 401},
-		"claimed name":                                     {"", &fakeIdentityProvider{}, claimedNameBenHeaders, "", 401, 200},
+		"claimed name":                                     {"", &fakeIdentityProvider{}, claimedNameBenHeaders, "", 401, 401},
 		"token, provider down":                             {"", away, map[string]string{"Authorization": "Bearer token-of-ana"}, "", 503, 503},
 		"password, provider down":                          {file, away, nil, "secret", 200, 200},
-		"token in the query":                               {"", &fakeIdentityProvider{}, map[string]string{"X-Query": "access_token=token-of-ana"}, "", 401, 200},
+		"token in the query":                               {"", &fakeIdentityProvider{}, map[string]string{"X-Query": "access_token=token-of-ana"}, "", 401, 401},
 		"token from another site":                          {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Bearer token-of-ana", "Sec-Fetch-Site": "cross-site"}, "", 403, 200},
-		"another scheme":                                   {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Digest token-of-ana"}, "", 401, 200},
+		"another scheme":                                   {"", &fakeIdentityProvider{}, map[string]string{"Authorization": "Digest token-of-ana"}, "", 401, 401},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base := startAPIServerAndReturnURL(t, newDeskWithQuestion(), func(c *web.APIAndPagesConfig) {

@@ -53,7 +53,7 @@ func TestEveryKeyIsAppliedOrNamedAndKept(t *testing.T) {
 		t.Fatalf("the schema has only %d keys", len(keys))
 	}
 	for _, k := range keys {
-		needsRestart := slices.Contains([]string{"cluster", "nats", "http", "prometheus"}, k[0]) && k.String() != "http.guard_ready" && k.String() != "prometheus.a.name.settle"
+		needsRestart := slices.Contains([]string{"cluster", "nats", "http", "prometheus"}, k[0]) && k.String() != "prometheus.a.name.settle"
 		for _, c := range []struct{ before, after any }{{"a", "b"}, {nil, "b"}, {"a", nil}} {
 			running, written := k.replace(nil, c.before), k.replace(nil, c.after)
 			named := listRestartKeys(nil, running, written)
@@ -72,14 +72,14 @@ func TestEveryKeyIsAppliedOrNamedAndKept(t *testing.T) {
 func TestOnlyKeysThatNeedARestartAreReadFromTheStart(t *testing.T) {
 	t.Parallel()
 	use := regexp.MustCompile(`(?:\.|DaemonConfig)AtStart\.([\w.]+)`)
-	fixed := regexp.MustCompile(`^(ClusterName|PartitionName|NATS|RollbackDisarmFilePath|HTTP|OIDCOptions|PrometheusServers|FilePath|Events\.Subjects|Events\.SourceBySubject)\b`)
+	fixed := regexp.MustCompile(`^(ClusterName|PartitionName|NATS|RollbackDisarmFilePath|HTTP|OIDCOptions|PrometheusServers|FilePath|IsPublic|Events\.Subjects|Events\.SourceBySubject)\b`)
 	err := filepath.WalkDir("..", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
 		source, err := os.ReadFile(name)
 		for _, match := range use.FindAllStringSubmatch(string(source), -1) {
-			if !fixed.MatchString(match[1]) || match[1] == "HTTP.GuardsReady" {
+			if !fixed.MatchString(match[1]) {
 				t.Errorf("%s reads %s, which a reload claims to apply: use Current.Load", name, match[0])
 			}
 		}
