@@ -56,6 +56,7 @@ STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
              TestReleaseThatBeginsNowIsJudgedOnEachServer/VictoriaMetrics \
              TestStories/kubernetes_rollout \
              TestHAProxyControl \
+             TestEachRouteOpensOnlyForItsCredentialsBehindNginx \
              TestAlertsOutlastARestartOfEitherSide \
              TestEachPageOfADayIsTrueAndNotifiesItsOwnTeam \
              TestBrowserAnswersByMouseBelowAProxysPath
@@ -134,7 +135,7 @@ test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell 
 
 test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser
 	tools/kubernetes/install '$(KUBERNETES)'
-	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch/internal/e2e ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts ./cmd/internal/pagers ./cmd/benchmark/internal/oncall
+	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch/internal/e2e ./cmd/bakewatch/internal/daemon ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts ./cmd/internal/pagers ./cmd/benchmark/internal/oncall
 
 # Without DIST_ENV, it links what the tests have compiled. Without cgo, it would compile everything again.
 # Likewise, the image gets the tests' Helm, if there is one.

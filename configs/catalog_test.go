@@ -24,8 +24,9 @@ func newCatalogWithFakeIntegrations() configs.ComponentCatalog {
 			{Name: "hidden", NewDefaultOptions: func() rules.ComponentOptions { return &secretURLOptions{} }},
 			{Name: "slack", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{} }},
 		},
-		OnCallProviderKinds: []rules.ComponentKind{{Name: "pagerduty", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{URL: "https://api.example.com"} }}},
-		NewOIDCOptions:      func() rules.ComponentOptions { return &fakeOIDCOptions{Claim: "sub"} },
+		OnCallProviderKinds:     []rules.ComponentKind{{Name: "pagerduty", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{URL: "https://api.example.com"} }}},
+		NewCommonChannelOptions: func() rules.ComponentOptions { return &fakeCommonOptions{} },
+		NewOIDCOptions:          func() rules.ComponentOptions { return &fakeOIDCOptions{Claim: "sub"} },
 	}
 }
 

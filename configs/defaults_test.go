@@ -36,7 +36,6 @@ func filterOf(channel configs.ChannelOrExecutorConfig) paging.Filter {
 
 func newCatalogWithChatAndCluster() configs.ComponentCatalog {
 	c := newCatalogWithFakeIntegrations()
-	c.NewCommonChannelOptions = func() rules.ComponentOptions { return &fakeCommonOptions{} }
 	c.ExecutorKinds = append(c.ExecutorKinds, rules.ComponentKind{
 		Name: "kubernetes", NewDefaultOptions: func() rules.ComponentOptions { return &emptyOptions{} },
 		NewRollbackOptions: func() rules.ComponentOptions { return &fakeClusterRollback{} },

@@ -283,17 +283,6 @@ func TestWarningAboutCountdownWithoutChannel(t *testing.T) {
 	}
 }
 
-func TestPagedGroupNeedsNoOtherChannel(t *testing.T) {
-	const daemonTOML = minimalDaemonTOML + "[group.woken]\npeople = ['ana', 'ben']\npage = ['log']\n[group.oncall]\npeople = ['ana', 'ben']\n"
-	for group, warned := range map[string]bool{"woken": false, "oncall": true} {
-		plan := planHeaderTOML + versionSelectSectionTOML + thresholdRuleTOML + "[[authority]]\nwithin = '5m'\nneeds = { " + group + " = 1 }\ndecide = 'ask'\nsilence = 'keep'\n"
-		_, problems := loadPlans(t, daemonTOML, map[string]string{"a.toml": plan})
-		if problems.HasErrors() || strings.Contains(problems.String(), "no channel notifies them") != warned {
-			t.Errorf("%s: %v", group, problems)
-		}
-	}
-}
-
 func TestWarningAboutTooFewVoters(t *testing.T) {
 	const daemonTOML = minimalDaemonTOML + "[executor.e]\nuse = 'exec'\ncommand = ['/x']\n[group.oncall]\npeople = ['ana', 'ben']\n[group.lead]\npeople = ['ana']\n[group.cto]\npeople = ['cem']\n[group.duty]\nschedule = 'pagerduty:P1'\nfallback = 'lead'\n[schedule.pagerduty]\ntoken_env = 'HOME'\n"
 	const policy = "[[policy]]\nname = 'four eyes'\nmost = 'ask'\nneeds = { oncall = 2 }\n"

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -16,15 +17,24 @@ var implicitRuleKinds = []string{rules.KindInstances, rules.KindWork, rules.Kind
 func (l *planLoader) mergePresetRules() (unlisted []string) {
 	kinds, own := l.ownPreset().defaultRuleKinds(l.componentCatalog), withThroughputAsWork(l.rootTable.TableArray("rule"), nil)
 	for i, t := range own {
-		if name := nameOfRuleTable(t); slices.Contains(kinds, name) || slices.Contains(implicitRuleKinds, name) || isBlackboxRule(t) && l.rootTable.HasKey(blackboxKey) {
-			own[i] = asDefaultRule(t, name)
+		if isBlackboxRule(t) && l.rootTable.HasKey(blackboxKey) {
+			own[i] = asDefaultRule(t, guard.KindBlackbox)
+		}
+		for _, kind := range slices.Concat(kinds, implicitRuleKinds) {
+			if nameOfRuleTable(t) == l.nameDefaultRule(kind) {
+				own[i] = asDefaultRule(t, kind)
+			}
 		}
 	}
 	var defaults []strict.Table
 	for _, kind := range kinds {
-		defaults = append(defaults, l.newRuleTable(map[string]any{"kind": kind}, "preset"))
-		if !l.fileHasRuleEvenIfInvalid(kind) {
-			unlisted = append(unlisted, kind)
+		keys, name := map[string]any{"kind": kind}, l.nameDefaultRule(kind)
+		if name != kind {
+			keys["name"] = name
+		}
+		defaults = append(defaults, l.newRuleTable(keys, "preset"))
+		if !l.fileHasRuleEvenIfInvalid(name) {
+			unlisted = append(unlisted, name)
 		}
 	}
 	if merged := mergeRulesByName(own, defaults); len(merged) > 0 {
@@ -33,13 +43,24 @@ func (l *planLoader) mergePresetRules() (unlisted []string) {
 	return unlisted
 }
 
+// nameDefaultRule returns its kind, unless the plan gives that name to another kind of rule, such as a query.
+func (l *planLoader) nameDefaultRule(kind string) string {
+	takesName := func(t strict.Table) bool {
+		return nameOfRuleTable(t) == kind && t.HasKey("kind") && t.StringOrEmpty("kind") != kind
+	}
+	if slices.ContainsFunc(l.rootTable.TableArray("rule"), takesName) {
+		return "default-" + kind
+	}
+	return kind
+}
+
 // asDefaultRule gives the rule the kind that it is named after. With another, it would take the default rule away.
 func asDefaultRule(t strict.Table, kind string) strict.Table {
 	if !t.HasKey("kind") {
 		return t.WithDefaultAtKey("kind", kind, "name")
 	}
 	if t.StringOrEmpty("kind") != kind {
-		t.AddError("name", fmt.Sprintf("name: %q is a default rule of another kind", kind), "choose another name")
+		t.AddError("name", fmt.Sprintf("name: %q is a default rule of another kind", nameOfRuleTable(t)), "choose another name")
 	}
 	return t
 }

@@ -17,9 +17,12 @@ func TestPlanHasTheRulesThatItDoesNotSwitchOff(t *testing.T) {
 	)
 	for text, want := range map[string]string{
 		"rule = []": "error-rate:preset latency:preset " + life,
-		"rule = [{ name = 'latency', max = '1s' }]":                                          "error-rate:preset latency: " + life,
-		"rule = [{ kind = 'latency', enabled = false }, { name = 'work', enabled = false }]": "error-rate:preset instances:preset resources:preset",
-		"alerts = ['A']\nrule = [{ kind = 'alerts', enabled = false }]":                      "error-rate:preset latency:preset " + life,
+		"rule = [{ name = 'latency', max = '1s' }]":                                                 "error-rate:preset latency: " + life,
+		"rule = [{ kind = 'latency', enabled = false }, { name = 'work', enabled = false }]":        "error-rate:preset instances:preset resources:preset",
+		"alerts = ['A']\nrule = [{ kind = 'alerts', enabled = false }]":                             "error-rate:preset latency:preset " + life,
+		"rule = [{ kind = 'up', name = 'latency' }]":                                                "error-rate:preset default-latency:preset latency: " + life,
+		"rule = [{ kind = 'up', name = 'latency' }, { name = 'default-latency', enabled = false }]": "error-rate:preset latency: " + life,
+		"rule = [{ kind = 'up', name = 'error-rate' }]":                                             "default-error-rate:preset latency:preset error-rate: " + life,
 		"extends = 'web'": "error-rate:preset latency:preset up: " + life,
 		"extends = 'web'\nrule = [{ name = 'up', enabled = false }]":         "error-rate:preset latency:preset " + life,
 		"rule = [{ kind = 'up' }]":                                           "error-rate:preset latency:preset up: " + life,
@@ -65,7 +68,6 @@ func TestUnclearWaysToLoseARuleAreErrors(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"implicit_rules = false\nrule = [{ kind = 'latency', enabled = false }, { kind = 'error-rate', enabled = false }]": "every rule is switched off",
-		"rule = [{ kind = 'up', name = 'error-rate' }]":                                                                    "a default rule of another kind",
 		"rule = [{ kind = 'latency' }, { kind = 'latency', enabled = false }]":                                             "listed twice",
 		"rule = [{ name = 'latncy', enabled = false }]":                                                                    "kind is required",
 		"rule = [{ kind = 'latency', enabled = 'false' }]":                                                                 "true or false",

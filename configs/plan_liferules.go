@@ -25,7 +25,7 @@ func (l *planLoader) findRequestSource() requestSource {
 	best, bestRank := requestSource{}, 0
 	best.Requests, _ = l.ownPreset().RuleSelectors["error-rate"]["requests"].(string)
 	if best.Requests != "" { // only the default rule can change them
-		spec, _ := l.resolvedPlan.FindRule("error-rate")
+		spec, _ := l.resolvedPlan.FindRule(l.nameDefaultRule("error-rate"))
 		_ = json.Unmarshal(spec.Options, &best) // it has none if it is switched off
 		best.selectionUse = spec.PlanSeriesSelectionUse
 		return best
@@ -52,12 +52,12 @@ func (l *planLoader) ownPreset() instrumentationPreset {
 // addLifeRules adds the rules instances, work and resources after the others, unless the plan has them or names neither requests nor instances.
 func (l *planLoader) addLifeRules() {
 	source := l.findRequestSource()
-	knowsInstances := source.Requests+source.Histogram != "" || l.fileHasRuleEvenIfInvalid(rules.KindInstances)
+	knowsInstances := source.Requests+source.Histogram != "" || l.fileHasRuleEvenIfInvalid(l.nameDefaultRule(rules.KindInstances))
 	if !l.decodedPlanFile.HasImplicitRules || !knowsInstances || l.rootTable.FileErrorCount() > 0 {
 		return
 	}
 	for _, kind := range l.componentCatalog.RuleKinds {
-		if l.fileHasRuleEvenIfInvalid(kind.Name) || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
+		if l.fileHasRuleEvenIfInvalid(l.nameDefaultRule(kind.Name)) || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
 			continue
 		}
 		keys := map[string]any{"kind": kind.Name}

@@ -17,9 +17,9 @@ func TestPlansGetLifeRulesAfterTheirOwn(t *testing.T) {
 	const enforced = presetPlanTOML + "mode = 'enforce'\n"
 	for name, c := range map[string]struct{ plan, want string }{
 		"no rules":           {enforced, "error-rate:enforce:preset latency:enforce:preset instances:enforce:preset work:enforce:preset resources:enforce:preset"},
-		"turned off":         {enforced + "implicit_rules = false\nrule = [{ kind = 'latency' }]", "latency:enforce:"},
-		"only a shadow rule": {enforced + "rule = [{ kind = 'error-rate', mode = 'shadow' }]", "error-rate:shadow: instances:shadow:added work:shadow:added resources:shadow:added"},
-		"the name is taken":  {enforced + "rule = [{ kind = 'up', name = 'work' }]", "work:enforce: instances:enforce:added default-work:enforce:added resources:enforce:added error-rate:enforce:added"},
+		"turned off":         {enforced + "implicit_rules = false\nrule = [{ kind = 'latency' }]", "error-rate:enforce:preset latency:enforce:"},
+		"only a shadow rule": {enforced + "rule = [{ kind = 'error-rate', mode = 'shadow' }]", "error-rate:shadow: latency:enforce:preset instances:enforce:preset work:enforce:preset resources:enforce:preset"},
+		"the name is taken":  {enforced + "rule = [{ kind = 'up', name = 'work' }]", "error-rate:enforce:preset latency:enforce:preset work:enforce: instances:enforce:preset default-work:enforce:preset resources:enforce:preset"},
 		"alerts in one line": {enforced + "implicit_rules = false\nalerts = ['A']", "error-rate:enforce:preset latency:enforce:preset alerts:enforce:"},
 		"no requests":        {planHeaderTOML + "rule = [{ kind = 'up' }]", "up:notify:"},
 		"a queue's exporter": {planHeaderTOML + "preset = 'celery'", "error-rate:notify:preset latency:notify:preset work:notify:preset retries:notify:exceptions"},

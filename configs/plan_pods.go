@@ -20,7 +20,7 @@ func (l *planLoader) mayHavePods() bool {
 // addPodsRule adds the rule pods after the others.
 func (l *planLoader) addPodsRule() {
 	kind, exists := findKind(l.componentCatalog.RuleKinds, rules.KindPods)
-	if !exists || !l.decodedPlanFile.HasImplicitRules || !l.mayHavePods() || l.fileHasRuleEvenIfInvalid(kind.Name) {
+	if !exists || !l.decodedPlanFile.HasImplicitRules || !l.mayHavePods() || l.fileHasRuleEvenIfInvalid(l.nameDefaultRule(kind.Name)) {
 		return
 	}
 	l.addImplicitRule(kind, map[string]any{"kind": kind.Name})

@@ -18,14 +18,12 @@ func TestPlanOfThreeLinesOnlyNotifies(t *testing.T) {
 	}
 }
 
-func TestPresetSuppliesCompleteRulesToPlansWithoutAny(t *testing.T) {
+func TestPresetSuppliesOnlyItsCompleteRules(t *testing.T) {
 	const daemon = minimalDaemonTOML + "[preset.own]\nrule.query.expr = 'x'\nrule.latency.histogram = 'h'\n"
-	for text, want := range map[string]string{"": "latency", "[[rule]]\nkind = 'up'\n": "up"} {
-		if p := loadOnePlan(t, daemon, planHeaderTOML+"preset = 'own'\n"+text); len(withoutLifeRules(p)) != 1 || p.Rules[0].Kind != want {
-			t.Errorf("%q: %+v", text, p.Rules)
-		}
+	if p := loadOnePlan(t, daemon, planHeaderTOML+"preset = 'own'\n"); len(withoutLifeRules(p)) != 1 || p.Rules[0].Kind != "latency" {
+		t.Errorf("%+v", p.Rules)
 	}
-	if plans, _ := loadPlans(t, daemon, map[string]string{"a.toml": presetPlanTOML + "rule = []\n"}); len(plans) > 0 {
+	if plans, _ := loadPlans(t, daemon, map[string]string{"a.toml": planHeaderTOML + "rule = []\n"}); len(plans) > 0 {
 		t.Error("a plan without rules is valid")
 	}
 }
@@ -48,10 +46,10 @@ func TestRollbackWithoutAnswerHasNoDefaults(t *testing.T) {
 	}
 }
 
-func TestPlanThatNamesItsVotersInFullGetsNoChannels(t *testing.T) {
+func TestPlanThatNamesItsVotersInFullInheritsChannels(t *testing.T) {
 	for _, decide := range []string{"decide = 'veto'\n", "decide = 'ask'\nsilence = 'roll-back'\n", "decide = 'ask'\nsilence = 'keep'\n"} {
 		p := loadOnePlan(t, daemonWithVotersTOML, planHeaderTOML+thresholdRuleTOML+"[[authority]]\nneeds = { oncall = 1 }\nwithin = '5m'\n"+decide)
-		if len(p.NotificationChannels.ChatChannels) > 0 {
+		if len(p.NotificationChannels.ChatChannels) == 0 {
 			t.Errorf("%s: %+v", decide, p.NotificationChannels)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -54,6 +56,7 @@ func TestPlanDefaults(t *testing.T) {
 	p := loadOnePlan(t, minimalDaemonTOML, planHeaderTOML+thresholdRuleTOML+notifySectionTOML)
 	want := rules.Plan{
 		Service: "checkout", OwnSigns: `up{job="$service"}`, Owner: "team", File: "plans/a.toml", Hash: p.Hash,
+		WatchesEdits: true, Pace: pace.Quick, Paging: paging.Choices{OnHarm: true, Once: true},
 		PrometheusName: "main", IngestionDelay: rules.Duration(5 * time.Second), EvaluationInterval: rules.Duration(15 * time.Second),
 		BakeDuration: minutesToDuration(30), MinBakeDuration: minutesToDuration(30), MaxRolloutDuration: minutesToDuration(30), MaxBlindDuration: minutesToDuration(5), FalseAlarmRate: 1. / 1000,
 		SeriesSelection:          rules.SeriesSelection{RouteLabels: p.SeriesSelection.RouteLabels, UsualProbes: p.SeriesSelection.UsualProbes},
@@ -61,7 +64,7 @@ func TestPlanDefaults(t *testing.T) {
 		UnattendedRollbackBudget: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 2, Period: minutesToDuration(24 * 60)},
 		Rules: []rules.RuleSpec{{
 			Name: "error-rate", Kind: "error-rate", Severity: rules.SeverityCritical, EnforcementMode: rules.ModeNotify, EvaluationMethod: "threshold",
-			Window: minutesToDuration(5), WarmUpDuration: minutesToDuration(1), Options: p.Rules[0].Options,
+			Window: minutesToDuration(5), WarmUpDuration: minutesToDuration(1), MaxDecides: true, Options: p.Rules[0].Options,
 		}},
 	}
 	if p.Rules = withoutLifeRules(p); !reflect.DeepEqual(p, want) || p.Hash == "" {
@@ -112,7 +115,7 @@ func TestBuiltinPresets(t *testing.T) {
 	} {
 		t.Run(preset, func(t *testing.T) {
 			p := loadOnePlan(t, minimalDaemonTOML, planHeaderTOML+"preset = '"+preset+"'\n"+text+notifySectionTOML)
-			if len(withoutLifeRules(p)) != strings.Count(text, "[[rule]]") || len(p.SeriesSelection.LabelMatchers) == 0 {
+			if len(withoutLifeRules(p)) != 2 || len(p.SeriesSelection.LabelMatchers) == 0 {
 				t.Errorf("%+v", p)
 			}
 		})

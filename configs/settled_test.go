@@ -106,7 +106,8 @@ func TestAnAnnotationMaySetASettledKeyOnlyToItsValue(t *testing.T) {
 	const workloads = `[events.cluster]
 use = "kubernetes"
 [executor.cluster]
-use = "kubernetes"
+use = "exec"
+command = ["/x"]
 [workloads.all]
 source = "cluster"
 executor = "cluster"
@@ -139,9 +140,9 @@ later_looks = []
 weather = ["search"]
 ready.block = ["eyes", "way-back"]
 rule = [{ kind = "work" }]
-authority = [{ decide = "ask", silence = "keep" }]
+authority = [{ decide = "ask", silence = "keep", needs = { oncall = 1 } }]
 `
-	_, notes, errs := loadWithLine(t, minimalDaemonTOML+webTemplateTOML+"[budget]\nlane = '2 in 1h'\n", plan, "")
+	_, notes, errs := loadWithLine(t, daemonWithVotersTOML+webTemplateTOML+"[budget]\nlane = '2 in 1h'\n", plan, "")
 	for _, name := range []string{"error_counters", "follow_up_checks", "reference_services", "observability", "rollback", "throughput", "on_timeout", "per_service"} {
 		if !strings.Contains(fmt.Sprint(notes), "is now called "+name) {
 			t.Errorf("no note names %s: %v %v", name, notes, errs)

@@ -90,6 +90,9 @@ func TestPlanOverridesTemplate(t *testing.T) {
 		t.Fatal(problems)
 	}
 	a, b := plans[0], plans[1]
+	for _, p := range []*rules.Plan{&a, &b} {
+		p.Rules = slices.DeleteFunc(p.Rules, func(s rules.RuleSpec) bool { return s.Origin == rules.OriginPreset })
+	}
 	switch {
 	case len(withoutLifeRules(a)) != 3 || a.Rules[0].Kind != "query" || strings.Contains(string(a.Rules[0].Options), "1%") || a.Rules[2].Name != "up":
 		t.Errorf("rules: %+v", a.Rules)

@@ -83,8 +83,8 @@ func findServedRoutes(t *testing.T, d *daemon.Daemon, routes []string) surface {
 		answer := ask(route)
 		served[route] = !strings.HasPrefix(answer, "405") && !slices.Contains(unknown, answer)
 	}
-	// This daemon has no login, which would hide the other routes.
-	for pattern := range web.NewAPIAndPageHandlers(web.APIAndPagesConfig{LoginService: &web.LoginService{}}).SelfAuthenticatingHandlers {
+	// This daemon has neither single sign-on nor personal links.
+	for _, pattern := range web.RoutePatterns() {
 		served.add(pattern)
 	}
 	return served
