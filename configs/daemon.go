@@ -132,7 +132,7 @@ type HTTPServerConfig struct {
 	ExternalURL                 string           `toml:"external_url" doc:"Public address of this server for links in messages, such as \"https://bakewatch.example.com\"."`
 	AllowedHosts                []string         `toml:"allowed_hosts" doc:"More host names under which clients reach this server, such as \"bakewatch.monitoring\" or \"*.example.com\"."`
 	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password or token was wrong."`
-	RequiresLogin               *bool            `toml:"require_login" doc:"With true, the daemon is public, and /metrics needs a credential too. With false, everyone may read a public daemon."`
+	RequiresLogin               *bool            `toml:"require_login" doc:"With true, the daemon is public, and /metrics needs a credential too. With false, everyone may read a public daemon, unless it has passwords."`
 	ProfilingAddress            string           `toml:"pprof_listen" doc:"Loopback address that serves /debug/pprof, such as \"127.0.0.1:6060\". Without it, there are no profiles."`
 	OIDCSectionDecodedElsewhere decodedElsewhere `toml:"oidc" doc:"Login with OpenID Connect."`
 }

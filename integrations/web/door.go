@@ -123,9 +123,8 @@ func (d *door) admitAnonymous(r *http.Request, needs need) error {
 		}
 		return nil
 	}
-	wantsToLogIn := hasPasswords && r.URL.Query().Has(passwordParameter)
 	switch {
-	case needs == needsReader && d.api.AllowsAnonymousReading && !wantsToLogIn:
+	case needs == needsReader && d.api.AllowsAnonymousReading && !hasPasswords:
 		return nil
 	case needs == needsScraper && !hasPasswords && !d.api.RequiresLogin:
 		return nil

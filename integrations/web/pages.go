@@ -51,15 +51,10 @@ func (a *apiServer) handleDashboardPage(w http.ResponseWriter, r *http.Request) 
 
 // findLoginLink is for a page that everyone may read, and that therefore doesn't ask for a login by itself.
 func (a *apiServer) findLoginLink(r *http.Request) string {
-	switch {
-	case !a.AllowsAnonymousReading, senderOf(r).hasPassword():
+	if !a.AllowsAnonymousReading || a.LoginService == nil {
 		return ""
-	case a.LoginService != nil:
-		return a.loginURLLeadingBackTo(r)
-	case a.isPasswordRequired():
-		return "." + r.URL.EscapedPath() + "?" + passwordParameter
 	}
-	return ""
+	return a.loginURLLeadingBackTo(r)
 }
 
 // redirectToWatchPage keeps the links in old messages working. The address is relative, because a proxy may add a prefix.

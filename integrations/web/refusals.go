@@ -8,8 +8,7 @@ import (
 	"net/url"
 )
 
-// passwordParameter makes a browser ask for a password where it wouldn't: with single sign-on, which may be down, and
-// where everyone may read.
+// passwordParameter makes a browser ask for a password instead of using single sign-on, which may be down.
 const passwordParameter = "password"
 
 // hintsByNeed say what to do about ErrNoCredential.

@@ -17,7 +17,7 @@ const (
 	needsNothing
 	// needsSignature leaves the check to the handler, because the link or the body is signed.
 	needsSignature
-	// needsReader is a login, unless the daemon is private or has require_login = false.
+	// needsReader is a login, unless the daemon is private, or has require_login = false and no passwords.
 	needsReader
 	// needsScraper is a password, if there are passwords or require_login = true.
 	needsScraper

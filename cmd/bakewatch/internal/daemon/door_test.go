@@ -68,12 +68,6 @@ func TestRefusedEventsAndGatesReachTheChatWithoutTheSendersText(t *testing.T) {
 
 func TestAnOpenDashboardLeadsToTheLogin(t *testing.T) {
 	t.Parallel()
-	passwords := startDoorTest(t, withPasswords+"require_login = false\n")
-	passwords.expect(byNothing, "GET /plans", "", 200, `href="./plans?password">Log in<`)
-	if response, _ := passwords.send(byNothing, "GET /plans?password", ""); !strings.HasPrefix(response.Header.Get("WWW-Authenticate"), "Basic") {
-		t.Errorf("a browser wouldn't ask for the password: %s", response.Status)
-	}
-	passwords.expect(byPassword, "GET /plans?password", "", 200, ">ana<")
 	startDoorTest(t, withSignOn+"require_login = false\n").expect(byNothing, "GET /plans", "", 200, `/login?next=%2Fplans">Log in<`)
 }
 

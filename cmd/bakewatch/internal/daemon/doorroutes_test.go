@@ -125,11 +125,12 @@ type publicDaemon struct {
 }
 
 var publicDaemons = map[string]publicDaemon{
-	"no login":                {withProxy, 0, false, true},
-	"passwords":               {withPasswords, byPassword, false, false},
-	"single sign-on":          {withSignOn + "require_login = true\n", bySignOn, false, false},
-	"open reading":            {withProxy + "require_login = false\n", 0, true, true},
-	"open reading and logins": {withPasswords + withSignOn + "require_login = false\n", byLogin, true, false},
+	"no login":                        {withProxy, 0, false, true},
+	"passwords":                       {withPasswords, byPassword, false, false},
+	"single sign-on":                  {withSignOn + "require_login = true\n", bySignOn, false, false},
+	"open reading":                    {withProxy + "require_login = false\n", 0, true, true},
+	"open reading and single sign-on": {withSignOn + "require_login = false\n", bySignOn, true, true},
+	"passwords outrank open reading":  {withPasswords + withSignOn + "require_login = false\n", byLogin, false, false},
 }
 
 func TestEveryRouteHasATrial(t *testing.T) {
