@@ -403,7 +403,7 @@ func (l *laneHarness) rollOutWithTrafficOn(labels ...string) {
 	l.t.Helper()
 	l.submitDeploymentEvent("2.4.0", rules.DeploymentStarted)
 	l.advanceClock(2 * time.Minute)
-	l.submitInput(watcher.LaneInput{SeenVersions: l.versionsWithNewLabels(labels...)})
+	l.submitInput(watcher.LaneInput{SeenVersions: l.versionsWithNewLabels(labels...)[1:]})
 }
 
 func (l *laneHarness) submitRoundWithoutMetrics(since time.Time) {

@@ -51,7 +51,7 @@ func TestServedVersionIsATargetUnlessTheLaneKnowsBetter(t *testing.T) {
 		}, "notify "},
 		"another was live instead": {func(l *laneHarness) {
 			l.submitDeploymentEvent("2", rules.DeploymentFinished, withPreviousVersion("1"))
-			l.submitInput(watcher.LaneInput{LiveVersion: &watcher.LiveVersionObservation{Version: "1", IsFresh: true, SameAnswerCount: 9, SameAnswerFor: time.Hour}})
+			l.advanceClock(5 * time.Minute).submitInput(watcher.LaneInput{LiveVersion: &watcher.LiveVersionObservation{Version: "1", IsFresh: true, SameAnswerCount: 9, SameAnswerFor: time.Hour}})
 		}, "ask 1"},
 	} {
 		l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))

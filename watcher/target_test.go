@@ -123,6 +123,8 @@ func TestLaneOfAnOlderJournalGoesBackToWhatPeopleKept(t *testing.T) {
 	l.advanceClock(26 * time.Minute).submitVerdicts(rules.VerdictBreached)
 	dropRecord := func() {
 		last := l.entries[len(l.entries)-1]
+		rows := last.Ledger.History()
+		last.Ledger.LiveVersion, last.Ledger.ReplacedVersion, last.Ledger.HealthyVersions = rows.Expected().Version, rows.Predecessor().Version, rows.List("healthy")
 		last.Ledger.PastWatches[1].Record, last.Ledger.Rows = nil, nil
 		l.Lane = watcher.RebuildLane(l.ID, l.entries)
 	}

@@ -1,11 +1,13 @@
 package nats_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
+	natsgo "github.com/nats-io/nats.go"
+
+	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -14,20 +16,24 @@ const (
 	upgradedFact = "bakewatch.fact.store.upgraded"
 )
 
-func (s *keptStore) writeFact(subject string, value uint64) {
+func (s *keptStore) readFact(subject string) *natsgo.Msg {
 	s.Helper()
-	_, err := s.conn.JetStream().Publish(s.Context(), subject, fmt.Append(nil, value))
+	facts, err := s.conn.JetStream().Stream(s.Context(), nats.FactStreamName)
 	s.must(err)
+	last, err := facts.GetLastMsgForSubject(s.Context(), subject)
+	s.must(err)
+	return &natsgo.Msg{Subject: subject, Header: last.Header, Data: last.Data}
 }
 
-func (s *keptStore) readFormatFact() string {
+func (s *keptStore) writeFacts(facts ...*natsgo.Msg) {
 	s.Helper()
-	facts, err := s.conn.JetStream().Stream(s.Context(), "BAKEWATCH_FACTS")
-	s.must(err)
-	last, err := facts.GetLastMsgForSubject(s.Context(), formatFact)
-	s.must(err)
-	return string(last.Data)
+	for _, fact := range facts {
+		_, err := s.conn.JetStream().PublishMsg(s.Context(), fact)
+		s.must(err)
+	}
 }
+
+func (s *keptStore) readFormatFact() string { return string(s.readFact(formatFact).Data) }
 
 func (s *keptStore) markFileAsFormat1() {
 	s.must(os.WriteFile(filepath.Join(s.dir, "format"), []byte("1\n"), 0o600))
@@ -50,14 +56,17 @@ func TestUpgradeToFormat2SurvivesAKillAfterEachWrite(t *testing.T) {
 	t.Parallel()
 	old := newStoreWithPast(t, true)
 	old.must(old.open())
-	old.writeFact(formatFact, 1)
+	old.writeFacts(&natsgo.Msg{Subject: formatFact, Data: []byte("1")})
 	old.stop()
 	old.markFileAsFormat1()
+	done := old.clone(t)
+	done.start()
+	upgraded, format := done.readFact(upgradedFact), done.readFact(formatFact)
 
 	for lastWrite, leave := range map[string]func(*keptStore){
 		"none":                   func(*keptStore) {},
-		"the first new sequence": func(s *keptStore) { s.writeFact(upgradedFact, old.lastSeq+1) },
-		"the format":             func(s *keptStore) { s.writeFact(upgradedFact, old.lastSeq+1); s.writeFact(formatFact, 2) },
+		"the first new sequence": func(s *keptStore) { s.writeFacts(upgraded) },
+		"the format":             func(s *keptStore) { s.writeFacts(upgraded, format) },
 		"the note":               func(s *keptStore) { s.must(s.load()); s.markFileAsFormat1() },
 		"the format's file":      func(s *keptStore) { s.must(s.load()) },
 	} {
@@ -65,8 +74,8 @@ func TestUpgradeToFormat2SurvivesAKillAfterEachWrite(t *testing.T) {
 			t.Parallel()
 			s := old.clone(t)
 			s.must(s.open())
-			if format := s.readFormatFact(); format != "1" {
-				t.Errorf("a standby, which only opens the store, leaves the format %s", format)
+			if got := s.readFormatFact(); got != "1" {
+				t.Errorf("a standby, which only opens the store, leaves the format %s", got)
 			}
 			leave(s)
 			s.stop()

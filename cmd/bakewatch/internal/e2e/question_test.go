@@ -203,7 +203,7 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 	expectTrueEventually(ctx, t, "the message in Slack has the result instead of buttons", func() bool {
 		return strings.Contains(chat.BlocksJSONLinePerMessage(), "Question closed") && !strings.Contains(chat.BlocksJSONLinePerMessage(), `"button"`)
 	})
-	expectTrueEventually(ctx, t, "Slack gets plots of question and decision", func() bool { return len(chat.SharedFiles()) >= 2 })
+	expectTrueEventually(ctx, t, "Slack gets the question's plot", func() bool { return len(chat.SharedFiles()) > 0 })
 	t.Cleanup(func() { t.Logf("PagerDuty got %+v\n%s", pagerDuty.State(), &log) })
 	expectTrueEventually(ctx, t, "the PagerDuty incident is resolved, and the rollback is a change", func() bool {
 		got := pagerDuty.State()

@@ -55,7 +55,7 @@ func TestComparedQueriesAreHeldToTheYardstick(t *testing.T) {
 
 func lagStory(keys, past, now, steps string) signStory {
 	return signStory{
-		plan:   "implicit_rules = false\nrule = [{ kind = 'query', expr = 'avg(lag)', " + keys + " }]",
+		plan:   "implicit_rules = false\nrule = [{ kind = 'error-rate', enabled = false }, { kind = 'latency', enabled = false }, { kind = 'query', expr = 'avg(lag)', " + keys + " }]",
 		series: "load 1m from -8h\n  lag{} " + past + strings.Repeat(" "+now, 15) + "\n", steps: steps,
 	}
 }

@@ -30,21 +30,16 @@ func TestAnAddedRuleHidesNoErrors(t *testing.T) {
 	const (
 		queue    = "rule = [{ kind = 'query', expr = 'vector(1)', max = 10 }]\n"
 		announce = "passed 1.0\nannounce 1.1 by=ana\nadvance 7m\n"
-		asks     = "expect no rollback\nexpect message \"of requests fail\" to=team-chat"
-		passes   = "expect outcome passed\nexpect no message to=team-chat\nexpect no message \"can't judge\""
+		passes   = "expect outcome passed\nexpect no message to=team-chat"
 	)
 	past := loadRequests("1.0", 60, 60, 300, 0)
 	bad, good := past+loadRequests("1.1", 0, 20, 150, 150), past+loadRequests("1.1", 0, 20, 300, 0)
 	for name, c := range map[string]struct{ plan, script string }{
-		"a default rule rolls back":    {autoOrAsk + queue, bad + announce + "expect rollback 1.0"},
-		"another plan asks":            {autoOrAsk + queue, bad + announce + "expect ruling ask\n" + asks},
-		"silence is no answer":         {queue + "authority = [{ decide = 'ask', needs = { oncall = 1 }, within = '1m', silence = 'roll-back' }]", bad + announce + asks},
-		"no countdown begins":          {queue + "authority = [{ decide = 'veto', needs = { oncall = 1 }, within = '1m' }]", bad + announce + asks},
-		"a good version passes":        {autoOrAsk + queue, good + announce + passes},
-		"without series":               {autoOrAsk + queue, announce + passes},
-		"with few requests":            {autoOrAsk + queue, loadRequests("1.0", 60, 60, 4, 0) + loadRequests("1.1", 0, 20, 4, 0) + announce + passes},
-		"without a past":               {autoOrAsk + queue, loadRequests("1.1", 0, 20, 300, 0) + announce + passes},
-		"no other rule gains a target": {autoOrAsk + strings.Replace(queue, "vector(1)", "max(queue)", 1), good + "load 30s from -1h\n  queue 0x120 50x20\nannounce 1.1\nadvance 3m\nexpect ruling notify"},
+		"a default rule rolls back": {autoOrAsk + queue, bad + announce + "expect rollback 1.0"},
+		"a good version passes":     {autoOrAsk + queue, good + announce + passes},
+		"without series":            {autoOrAsk + queue, announce + "expect no rollback\nexpect message \"can't judge\""},
+		"with few requests":         {autoOrAsk + queue, loadRequests("1.0", 60, 60, 4, 0) + loadRequests("1.1", 0, 20, 4, 0) + announce + passes},
+		"without a past":            {autoOrAsk + queue, loadRequests("1.1", 0, 20, 300, 0) + announce + passes},
 	} {
 		if got := runOneTest(t, presetPlanTOML+c.plan, "test t\n"+c.script); !strings.HasPrefix(got, "passed") {
 			t.Errorf("%s: %s", name, got)

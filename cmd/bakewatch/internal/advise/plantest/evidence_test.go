@@ -27,6 +27,7 @@ rule = [{ name = "it", ` + rule + ` }]`
 
 const (
 	thenRollsBack   = "; advance 90s; expect rollback 1"
+	thenAsks        = "; advance 5m; expect ruling ask; expect no rollback"
 	thenPasses      = "; advance 5m; expect outcome passed"
 	thenIsUndecided = "; advance 13m; expect outcome undecided; expect no rollback"
 )
@@ -61,7 +62,7 @@ func TestCheckJudgesOnlyItsOwnResultSinceTheDeployment(t *testing.T) {
 }
 
 func TestReportedScanNeedsNoExporter(t *testing.T) {
-	runReportScripts(t, `kind = "security-scan", scanned_within = "1h"`, map[string]string{
+	runReportScripts(t, `kind = "security-scan", new_only = false, scanned_within = "1h"`, map[string]string{
 		"a finding":        "announce 2; evidence 2 failed high=CVE-1" + thenRollsBack + `; expect message "1 finding: CVE-1"`,
 		"a minor finding":  "announce 2; evidence 2 failed low=CVE-1" + thenPasses,
 		"a stated failure": "announce 2; evidence 2 failed kind=security" + thenRollsBack,
@@ -73,14 +74,14 @@ func TestReportedScanNeedsNoExporter(t *testing.T) {
 
 func TestOnlyNewFindingsOfReportedScansCount(t *testing.T) {
 	const old = "evidence 1 failed high=A low=L; "
-	runReportScripts(t, `kind = "security-scan", new_only = true`, map[string]string{
+	runReportScripts(t, `kind = "security-scan"`, map[string]string{
 		"the same":          old + "announce 2; evidence 2 failed high=A" + thenPasses,
 		"rated higher":      old + "announce 2; evidence 2 failed critical=A,L" + thenPasses,
 		"replaced":          old + "announce 2; evidence 2 failed high=B" + thenRollsBack,
 		"one more":          old + "announce 2; evidence 2 failed high=A,A" + thenRollsBack,
-		"no previous scan":  "announce 2; evidence 2 failed high=A" + thenIsUndecided,
-		"another scanner":   old + "announce 2; evidence 2 failed high=B name=other" + thenIsUndecided,
-		"a stated failure":  old + "announce 2; evidence 2 failed kind=security" + thenIsUndecided,
+		"no previous scan":  "announce 2; evidence 2 failed high=A" + thenAsks,
+		"another scanner":   old + "announce 2; evidence 2 failed high=B name=other" + thenAsks,
+		"a stated failure":  old + "announce 2; evidence 2 failed kind=security" + thenAsks,
 		"an old comparison": old + "advance 2d; announce 2 by=ana; evidence 2 failed high=B; advance 2m; expect ruling ask; evidence 1 failed high=B; advance 15s; expect ruling none",
 		"after a rollback":  old + "announce 2; evidence 2 failed high=B" + thenRollsBack + "; advance 2m; announce 3; evidence 3 failed high=A" + thenPasses,
 		"after many builds": old + "announce 2; evidence 2 failed high=A" + thenPasses + reportsOfOtherVersions() + "; announce 3; evidence 3 failed high=A" + thenPasses,

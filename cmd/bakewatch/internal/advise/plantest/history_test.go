@@ -11,7 +11,7 @@ func TestTargetIsWhatServed(t *testing.T) {
 	badFrom := func(minute float64) process { return runs("1.2", minute, never, failingBy(0.2)) }
 	runTimelines(t, map[string]timeline{
 		"a fix by hand is the target, and clears nothing": {
-			[]process{original, runs("1.1", 0, 2.75, failingBy(0.4)), runs("1.1.1", 2.75, 40), badFrom(40)},
+			[]process{original, runs("1.1", 0, 1.75, failingBy(0.4)), runs("1.1.1", 1.75, 40), badFrom(40)},
 			"",
 			"advance 40m\n" + nextGoesBack + "expect message \"Roll back to 1.1.1?\" to=pager\nexpect message \"replacing 1.1.1\" to=pager",
 		},

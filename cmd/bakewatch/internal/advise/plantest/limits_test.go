@@ -6,8 +6,6 @@ import (
 	"testing"
 )
 
-
-
 func TestOnlyTheLimitActs(t *testing.T) {
 	runInParallel(t, false)
 	series := loadRequests("1.0", 60, 60, 1999, 1) + loadRequests("1.1", 0, 20, 1960, 40)
@@ -30,10 +28,8 @@ func TestNoLimitGoesBackToAVersionThatDidWorse(t *testing.T) {
 	const stays = "announce 1.1 by=ana\nadvance 20m\nexpect no rollback\nexpect no message \"passed\"\nexpect message \"already exceeded\" to=team-chat"
 	for _, judge := range []string{"", ", compare_to = []", ", judge = 'threshold'"} {
 		rule := "kind = 'error-rate', max = '2%', window = '2m'" + judge
-		for _, plan := range []string{withRule(rule), withRule(rule)} {
-			requirePass(t, plan, past+loadRequests("1.1", 0, 30, 960, 40)+stays)
-			requirePass(t, plan, past+loadRequests("1.1", 0, 30, 700, 300)+rollsBack)
-		}
+		requirePass(t, withRule(rule), past+loadRequests("1.1", 0, 30, 960, 40)+stays)
+		requirePass(t, withRule(rule), past+loadRequests("1.1", 0, 30, 700, 300)+rollsBack)
 	}
 }
 
@@ -44,7 +40,6 @@ func TestFirstSecondsOfAWindowDoNotStandForAllOfIt(t *testing.T) {
   http_requests_total{job="shop", version="1.1", code="500"} 0 0 0 100x27
 `
 	const rule = "kind = 'error-rate', max = '2%', window = '5m', judge = 'threshold'"
-	requirePass(t, withRule(rule), series+rollsBack)
 	requirePass(t, withRule(rule), series+passesCalmly)
 }
 

@@ -122,17 +122,17 @@ func TestNoOutageExcusesAScan(t *testing.T) {
 	t.Parallel()
 	const (
 		rule = "[[rule]]\nkind = 'security-scan'\nfindings = 'findings{tag=\"$version\"}'\n"
-		scan = "load 1m\n  findings{tag=\"1.1\", severity=\"critical\"} _x5 2x30\n"
+		scan = "load 1m\n  findings{tag=\"1.1\", severity=\"critical\"} _x5 2x30\n  findings{tag=\"1.0\", severity=\"critical\"} 0x35\n"
 	)
 	outage := []ailment{fails("shop", 3, 99, 45), fails("cart", 3, 99, 45), fails("mail", 3, 99, 45)}
 	runNeighborStories(t, map[string]neighborStory{
 		"it goes back": {ailments: outage, plan: rule, before: scan, script: "advance 7m\nexpect rollback 1.0"},
 		"it pages although the outage has": {
 			ailments: outage, plan: rule + "severity = 'warning'", before: strings.Replace(scan, "_x5", "_x7", 1),
-			script: "advance 7m\nexpect message to=pager\nadvance 90s\nexpect message \"2 findings. Roll back to 1.0?\" to=pager",
+			script: "advance 7m\nexpect message to=pager\nadvance 90s\nexpect message \"2 new findings. Roll back to 1.0?\" to=pager",
 		},
 		"its question is about the scan": {
-			ailments: outage, plan: rule + "severity = 'warning'", before: scan, script: isAskedAbout("9m", "2 findings. Roll back to 1.0?"),
+			ailments: outage, plan: rule + "severity = 'warning'", before: scan, script: isAskedAbout("9m", "2 new findings. Roll back to 1.0?"),
 		},
 	})
 }

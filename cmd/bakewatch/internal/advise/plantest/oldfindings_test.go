@@ -40,10 +40,10 @@ func TestReportedScanWithoutAnOldOneAsksAtMost(t *testing.T) {
 func TestOldFindingsPageOnceAndHideNothing(t *testing.T) {
 	runInParallel(t, false)
 	past := loadRequests("1.0", 60, 60, 300, 0) + loadFindings("1.0", 3) + loadFindings("1.1", 3)
-	requirePass(t, withRule(scanRule), past+loadRequests("1.1", 0, 90, 300, 0)+
+	requirePass(t, withRule(scanRule+", new_only = false"), past+loadRequests("1.1", 0, 90, 300, 0)+
 		"announce 1.1 by=ana\nadvance 80m\nexpect pages 1\nexpect no message \"began with the deployment\"\nexpect no message \"passed\"")
-	requirePass(t, withRule(scanRule), past+loadRequests("1.1", 0, 5, 240, 60)+"announce 1.1 by=ana\nadvance 5m\nexpect rollback 1.0\n"+
-		"expect message \"20% of requests fail\" to=team-chat\n"+loadRequests("1.0", 0, 20, 300, 0)+"advance 10m\nexpect message \"has recovered\"")
+	requirePass(t, withRule(scanRule+", new_only = false"), past+loadRequests("1.1", 0, 5, 240, 60)+"announce 1.1 by=ana\nadvance 5m\nexpect rollback 1.0\n"+
+		"expect message \"20% of requests fail\" topic=decided\n"+loadRequests("1.0", 0, 20, 300, 0)+"advance 10m\nexpect message \"has recovered\"")
 }
 
 func TestOldFindingsMakeNoRollbackSkipAVersion(t *testing.T) {

@@ -64,7 +64,7 @@ load 15s
 
 func TestPodsAreJudgedWhilePrometheusIsDown(t *testing.T) {
 	runWithPod(t, "preset", "0x40\nannounce 1.1\nadvance 160s\nexpect rollback 1.0", time.Hour)
-	runWithPod(t, "listed", "0x40\nannounce 1.1 by=eve\nadvance 160s\nexpect ruling ask", time.Hour)
+	runWithPod(t, "listed", "0x40\nannounce 1.1 by=eve\nadvance 160s\nexpect rollback 1.0", time.Hour)
 	runWithPod(t, "preset", "1x40\nannounce 1.1\nadvance 6m\nexpect outcome open", time.Hour)
 }
 

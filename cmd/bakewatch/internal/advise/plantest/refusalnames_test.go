@@ -36,7 +36,7 @@ func TestRefusalsAreNamed(t *testing.T) {
 			before += fmt.Sprintf(line, "1.0", s.labels, s.before)
 			after += fmt.Sprintf(line, "1.1", s.labels, s.after)
 		}
-		script := fmt.Sprintf("test t\n%s%spassed 1.0\nannounce 1.1 by=ana\nadvance 4m\nexpect ruling ask\nexpect message %q", before, after, c.want)
+		script := fmt.Sprintf("test t\n%s%spassed 1.0\nannounce 1.1 by=ana\nadvance 4m\nexpect verdict throughput breached\nexpect message %q", before, after, c.want)
 		if got := runOneTest(t, presetPlanTOML+autoOrAsk, script); !strings.HasPrefix(got, "passed") {
 			t.Errorf("%s: %s", name, got)
 		}

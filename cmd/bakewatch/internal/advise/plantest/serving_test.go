@@ -53,7 +53,7 @@ func TestRollbackIsAnExperiment(t *testing.T) {
 func TestWatchKnowsWhatServes(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"a fix by hand replaces it": {
-			processes: []process{original, runs("1.1", 0, 2.75, failingBy(0.2)), runs("1.2", 2.75, never)},
+			processes: []process{original, runs("1.1", 0, 1.75, failingBy(0.2)), runs("1.2", 1.75, never)},
 			script:    "advance 9m\nexpect no rollback\nexpect outcome superseded",
 		},
 		"a newer version serves beside it": {
@@ -73,7 +73,7 @@ func TestQuestionsFollowTheirTrouble(t *testing.T) {
 		"a reminder has current figures": {
 			failsBy(failingBy(0.1), failingBy(0.2).during(6, never)), "authority = [{ decide = 'ask', within = '16m' }]",
 			"advance 14m\nexpect message \"20% of requests fail\" topic=reminded to=pager\n" +
-				"answer ana roll-back\nexpect message \"20% of requests fail\" topic=decided to=pager",
+				"answer ana roll-back\nexpect message \"20% of requests fail\" topic=decided to=chat",
 		},
 		"it proposes a ceiling that covers them": {
 			failsBy(slowerBy(3), slowerBy(8).during(7, never)), "bake = '30m'\nauthority = [{ decide = 'ask', within = '16m' }]",

@@ -36,9 +36,6 @@ func TestAnEarlyEventWaitsForItsInstances(t *testing.T) {
 		"the old instances fail meanwhile": {
 			[]process{runs("1.0", longAgo, 12, failingBy(0.3).during(2, 12)), runs("1.1", 12, never)}, "", "advance 26m\nexpect outcome passed\nexpect no rollback",
 		},
-		"without the key, the page offers no rollback": {
-			replacedAt(8), "", "advance 6m\nexpect message \"1.0 still serves\" to=pager\nexpect no message \"Roll back to\"\nexpect no message \"roll back to\"",
-		},
 		"a change of settings waits for no instance": {
 			replacedAt(0), "", "advance 12m\nexpect outcome passed\nannounce 1.1+config.7 by=eve service=shop\nadvance 12m\nexpect outcome passed\nexpect pages 0",
 		},

@@ -36,10 +36,11 @@ func TestErrorsWithinWhatThePlanAllowsPass(t *testing.T) {
 	runInParallel(t, false)
 	series := loadRequests("1.0", 60, 60, 1999, 1) + loadRequests("1.1", 0, 20, 1960, 40)
 	for keys, want := range map[string]string{
-		"max = '5%', compare_to = []": passesCalmly,
-		"worse_by = '+5pp'":           passesCalmly,
-		"max = '5%'":                  rollsBack + "\nexpect no message \"Limit: 5%\" to=team-chat",
-		"max = '1%'":                  rollsBack + "\nexpect message \"Limit: 1%\" to=team-chat",
+		"max = '5%', compare_to = []":    passesCalmly,
+		"worse_by = '+5pp'":              passesCalmly,
+		"max = '5%'":                     passesCalmly,
+		"max = '5%', worse_by = '1.25x'": rollsBack + "\nexpect no message \"Limit: 5%\" to=team-chat",
+		"max = '1%'":                     rollsBack + "\nexpect message \"Limit: 1%\" to=team-chat",
 	} {
 		requirePass(t, withRule("kind = 'error-rate', "+keys), series+want)
 	}
@@ -51,7 +52,7 @@ func TestWrittenWindowDecidesWhenALimitIsBroken(t *testing.T) {
   http_requests_total{job="shop", version="1.1", code="200"} 0+1000x20
   http_requests_total{job="shop", version="1.1", code="500"} 0x6 120+120x2 360x10
 `
-	for keys, want := range map[string]string{"": rollsBack, ", window = '1m'": rollsBack, ", window = '5m'": passesCalmly} {
+	for keys, want := range map[string]string{"": passesCalmly, ", window = '1m'": rollsBack, ", window = '5m'": passesCalmly} {
 		requirePass(t, withRule("kind = 'error-rate', max = '5%', compare_to = []"+keys), series+want)
 	}
 }
@@ -74,7 +75,7 @@ func TestNoScanGoesBackUnaskedToFindingsThatAreAsBad(t *testing.T) {
 				series += fmt.Sprintf("  findings{tag=%q, severity=%q, vuln_id=%q} 1x40\n", version, severity, id)
 			}
 		}
-		requirePass(t, withRule(`kind = 'security-scan', findings = 'findings{tag="$version"}'`), series+c.want)
+		requirePass(t, withRule(scanRule+", new_only = false"), series+c.want)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestOfflineForecastSaysWhatItDependsOn(t *testing.T) {
 		"errors are switched off": {listRule(`kind = "error-rate"`, "enabled = false"), `^would stay live, because no rule counts.*\|kind = "error-rate"$`},
 		"a query may see errors": {func(w *world) {
 			w.plan["rule"] = []table{{`kind = "error-rate"`, "enabled = false"}, {`kind = "query"`, `expr = "sum(failures)"`, "max = 1"}}
-		}, `^would be rolled back\|.*whether it breaches rule query`},
+		}, `^would be rolled back \(noticed only if it breaches rule query\)`},
 		"errors need a control": {listRule(`kind = "error-rate"`, `compare_to = ["previous"]`), `data for compare_to`},
 		"the event chooses":     {func(w *world) { w.plan["authority"][0].set(`labels = { risk = "low" }`) }, `if people agree\|.*labels that the event names`},
 	} {

@@ -9,17 +9,17 @@ func TestSecondRunProposesChangesAndWritesNothing(t *testing.T) {
 		plan string
 		want string
 	}{
-		"the team's choices":    {header + fitting + "bake = '1h'\n[[rule]]\nkind = 'error-rate'\nmax = '1%'\n[[rule]]\nkind = 'latency'", "shop: up to date"},
-		"the other namespace":   {header + "preset = 'prometheus-http'\nselect = { version = 'version', match = { job = 'shop', namespace = 'test' } }", "shop: up to date"},
-		"another name":          {"service = 'store'\nowner = 'web'\n" + fitting, "store: up to date"},
-		"namespaces added up":   {header + "preset = 'prometheus-http'\nselect.version = 'version'", `set select.match = { job = "$service", namespace = "live" }: the plan also counts`},
-		"a wrong namespace":     {header + "preset = 'prometheus-http'\nselect.match = { job = 'shop', namespace = 'old' }", "the plan selects no series"},
-		"no versions":           {header + "preset = 'prometheus-http'", `set select.version = "version": it tells versions apart`},
-		"a wrong version label": {header + "preset = 'prometheus-http'\nselect.version = 'v'", "the series have no label v"},
-		"a wrong join":          {header + "preset = 'prometheus-http'\nselect.join = { metric = 'target_info', on = ['job', 'instance'], label = 'service_version' }", "the join with target_info finds no version"},
-		"a wrong preset":        {header + "preset = 'spring-boot'", `set preset = "prometheus-http"`},
-		"a short interval":      {header + fitting + "interval = '5s'", `set interval = "15s"`},
-		"no latency rule":       {header + fitting + "[[rule]]\nkind = 'error-rate'", `add a [[rule]] with kind = "latency"`},
+		"the team's choices":            {header + fitting + "bake = '1h'\n[[rule]]\nkind = 'error-rate'\nmax = '1%'\n[[rule]]\nkind = 'latency'", "shop: up to date"},
+		"the other namespace":           {header + "preset = 'prometheus-http'\nselect = { version = 'version', match = { job = 'shop', namespace = 'test' } }", "shop: up to date"},
+		"another name":                  {"service = 'store'\nowner = 'web'\n" + fitting, "store: up to date"},
+		"namespaces added up":           {header + "preset = 'prometheus-http'\nselect.version = 'version'", `set select.match = { job = "$service", namespace = "live" }: the plan also counts`},
+		"a wrong namespace":             {header + "preset = 'prometheus-http'\nselect.match = { job = 'shop', namespace = 'old' }", "the plan selects no series"},
+		"no versions":                   {header + "preset = 'prometheus-http'", `set select.version = "version": it tells versions apart`},
+		"a wrong version label":         {header + "preset = 'prometheus-http'\nselect.version = 'v'", "the series have no label v"},
+		"a wrong join":                  {header + "preset = 'prometheus-http'\nselect.join = { metric = 'target_info', on = ['job', 'instance'], label = 'service_version' }", "the join with target_info finds no version"},
+		"a wrong preset":                {header + "preset = 'spring-boot'", `set preset = "prometheus-http"`},
+		"a short interval":              {header + fitting + "interval = '5s'", `set interval = "15s"`},
+		"only a default rule is listed": {header + fitting + "[[rule]]\nkind = 'error-rate'", "shop: up to date"},
 		"a wrong status label": {
 			header + fitting + "[[rule]]\nkind = 'error-rate'\nerrors = 'http_requests_total{status=~\"5..\"}'\nrequests = 'http_requests_total'",
 			`set errors = 'http_requests_total{code=~"5.."}'`,
