@@ -35,7 +35,7 @@ func newsOf(w *Watch, e Entry) attention.News {
 	case e.Kind == EntryRulingChanged && r.DecidingRuleName == "", settlesIncident(w, e):
 		n.Kind = attention.Settled
 	case e.Kind == EntryRulingChanged:
-		n.Kind, n.NeedsPerson, n.Question = attention.Ruling, attention.RulingNeedsPerson(r, w.Plan), describeTerms(r)
+		n.Kind, n.NeedsPerson, n.Question = attention.Ruling, attention.RulingNeedsPerson(r, w.Plan, &w.Deployment), describeTerms(r)
 		n.HasFindings, n.IsOver = isAboutFindings(r, w.Plan), isOver(r, r.Evaluations)
 		n.ChangesTask = n.NeedsPerson && (needsNewVotes(w, r) || e.TellsOfControl) || callsQuestionOff(w, r)
 		n.MayRollBack, n.HarmGoesOn = mayYetRollBack(w, r, e.At), goesOn(r.Evaluations)
@@ -73,7 +73,7 @@ func hasPagedAbout(w *Watch, r *authority.Ruling) bool {
 
 // hasComeToNeedPerson is for a breach whose cause or harm has become clear, while Bakewatch still only notifies.
 func hasComeToNeedPerson(w *Watch, r authority.Ruling) bool {
-	return w.Plan.Paging.OnHarm && attention.RulingNeedsPerson(&r, w.Plan) && !attention.RulingNeedsPerson(w.Ruling, w.Plan)
+	return w.Plan.Paging.OnHarm && attention.RulingNeedsPerson(&r, w.Plan, &w.Deployment) && !attention.RulingNeedsPerson(w.Ruling, w.Plan, &w.Deployment)
 }
 
 func isAllInherited(r *authority.Ruling, plan *rules.Plan) bool {
@@ -229,7 +229,7 @@ func toldAbout(w *Watch, e Entry) attention.Told {
 	if told.PageSeq != 0 || !slices.Equal(r.BreachedRuleNames, []string{left.Rule}) {
 		return told
 	}
-	replacesPageAtEnd := e.Kind == EntryRulingChanged && attention.PagesOnlyForHarm(r, w.Plan) // each version gets that
+	replacesPageAtEnd := e.Kind == EntryRulingChanged && attention.PagesOnlyForHarm(r, w.Plan, &w.Deployment) // each version gets that
 	if (left.IsOfOldLimit || replacesPageAtEnd) && !isOfOldLimit(r.DecidingEvaluation(), w.Plan) {
 		return told
 	}

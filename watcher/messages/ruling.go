@@ -49,7 +49,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 	addWholeLine(m, explainWaiting(*r))
 	addPageLines(m, mentionControl(w))
 	addCommands(m, w)
-	if attention.RulingNeedsPerson(r, w.Plan) {
+	if attention.RulingNeedsPerson(r, w.Plan, &w.Deployment) {
 		m.Level = actions.LevelUrgent
 		return pageAndChatAudiences // otherwise nothing happens
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 // This file is for plans with page_on_harm. A major outage pages by a note of its own.
@@ -14,13 +15,14 @@ import (
 var kindsOfRisk = []string{"security-scan", rules.KindResources, "saturation"}
 
 // mustPageForHarm is for a ruling that only notifies. Whoever has disarmed rollbacks is at work already.
-func mustPageForHarm(r *authority.Ruling, plan *rules.Plan) bool {
+func mustPageForHarm(r *authority.Ruling, plan *rules.Plan, d *rules.Deployment) bool {
 	if slices.ContainsFunc(r.PowerLimits, func(l authority.PowerLimit) bool { return l.Name == authority.DisarmedPowerLimitName }) {
 		return false
 	}
 	for _, e := range listBreaches(r) {
 		spec, _ := plan.FindRule(e.RuleName)
-		canWait := hasOtherCause(e) && !isUntoldOutage(e, spec)
+		isFailedFix := d.Labels[target.FixesLabel] != "" && guard.IsInherited(e) // its author takes the trouble for solved
+		canWait := hasOtherCause(e) && !isUntoldOutage(e, spec) && !isFailedFix
 		if canWait || isUnfelt(e, spec) {
 			continue
 		}
@@ -33,10 +35,10 @@ func mustPageForHarm(r *authority.Ruling, plan *rules.Plan) bool {
 }
 
 // PagesOnlyForHarm reports whether the ruling would stay in the chat without the key.
-func PagesOnlyForHarm(r *authority.Ruling, plan *rules.Plan) bool {
+func PagesOnlyForHarm(r *authority.Ruling, plan *rules.Plan, d *rules.Deployment) bool {
 	without := *plan
 	without.Paging.OnHarm = false
-	return plan.Paging.OnHarm && RulingNeedsPerson(r, plan) && !RulingNeedsPerson(r, &without)
+	return plan.Paging.OnHarm && RulingNeedsPerson(r, plan, d) && !RulingNeedsPerson(r, &without, d)
 }
 
 func listBreaches(r *authority.Ruling) []rules.Evaluation {

@@ -35,7 +35,7 @@ func TestWhenHarmThatStaysLivePages(t *testing.T) {
 			Evaluations: []rules.Evaluation{{RuleName: "latency", Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto}},
 		}
 		c.change(r, plan)
-		if now, atItsEnd := RulingNeedsPerson(r, plan), EndNeedsPerson(r, plan, r.Evaluations); now != c.now || atItsEnd != c.atItsEnd {
+		if now, atItsEnd := RulingNeedsPerson(r, plan, &rules.Deployment{}), EndNeedsPerson(r, plan, r.Evaluations); now != c.now || atItsEnd != c.atItsEnd {
 			t.Errorf("%s: needs a person now: %t, at the watch's end: %t", name, now, atItsEnd)
 		}
 	}

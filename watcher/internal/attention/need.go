@@ -9,19 +9,19 @@ import (
 )
 
 // RulingNeedsPerson is what a ruling would need as the first news of its incident.
-func RulingNeedsPerson(r *authority.Ruling, plan *rules.Plan) bool {
+func RulingNeedsPerson(r *authority.Ruling, plan *rules.Plan, d *rules.Deployment) bool {
 	switch {
 	case r.DecidingRuleName == "", r.Power == rules.PowerNone:
 		return false
 	case r.Power >= rules.PowerAsk:
 		return true
 	}
-	return mustPage(r, plan)
+	return mustPage(r, plan, d)
 }
 
 // mustPage reports whether a breach that is only notified needs a person now. Missing work does in any mode, unless other
 // services have lost theirs too. Pods that are held up while others serve don't.
-func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
+func mustPage(r *authority.Ruling, plan *rules.Plan, d *rules.Deployment) bool {
 	missesWork := slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := plan.FindRule(e.RuleName)
 		return e.Sign.MeansNoWork() && slices.Contains(r.BreachedRuleNames, e.RuleName) && spec.Severity != rules.SeverityInfo
@@ -32,7 +32,7 @@ func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
 	case missesWork:
 		return true
 	case plan.Paging.OnHarm:
-		return mustPageForHarm(r, plan)
+		return mustPageForHarm(r, plan, d)
 	}
 	return r.IsNotifyOnlyDueToSafetyGuards()
 }

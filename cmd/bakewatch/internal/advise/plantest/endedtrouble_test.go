@@ -48,7 +48,7 @@ func TestFixThatDoesNotHelpIsTold(t *testing.T) {
 	passesFirst := "advance 50m\nexpect outcome passed\n" + fix
 	runTimelines(t, map[string]timeline{
 		"most requests fail": {follows(failingBy(0.6), failingBy(0.6)), "", passesFirst + "advance 5m\nexpect message \"60%\" to=pager"},
-		"some fail":          {follows(failingBy(0.08), failingBy(0.08)), "", passesFirst + "advance 10m\nexpect message \"/list fails 8%\""},
+		"some fail":          {follows(failingBy(0.08), failingBy(0.08)), "", passesFirst + "advance 10m\nexpect message \"/list fails 8%\" to=pager"},
 		"it helps":           {follows(failingBy(0.6)), "", passesFirst + "advance 11m\nexpect outcome passed\nexpect pages 0"},
 	})
 }
