@@ -146,7 +146,8 @@ func measuredBeforeSuccessor(w *Watch, last []rules.Evaluation, now time.Time) [
 			last[i] = ruled
 		}
 		newest := evaluationOfRule(e.RuleName, w.evaluationsWhenQueued)
-		if hasLabels || e.Verdict == rules.VerdictHealthy || newest.EvaluatedInstant.IsZero() {
+		isKeptApart := hasLabels && !newest.Sign.MeansNoWork() // the successor's requests excuse that its own have stopped
+		if isKeptApart || e.Verdict == rules.VerdictHealthy || newest.EvaluatedInstant.IsZero() {
 			continue
 		}
 		for _, later := range []rules.Evaluation{ruled, evaluationOfRule(e.RuleName, w.LastJournaledEvaluations)} {

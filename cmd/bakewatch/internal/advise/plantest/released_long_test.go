@@ -4,9 +4,11 @@ package plantest_test
 
 import (
 	"archive/zip"
+	"cmp"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,8 +17,45 @@ import (
 
 const releasedPlanTests = repositoryRoot + "/testdata/released/46f58c76/plantests.zip"
 
-// changedResults has the released tests whose result has changed, with the changelog's words for it.
-var changedResults = map[string]string{}
+// changedResults has the released tests whose result has changed, under the changelog's words for it.
+var changedResults = map[string][]string{
+	"Without the edition, results follow the first table": {
+		"4xx in place of good answers ask, and silence keeps",
+		"a control that starts cold gets its time",
+		"a fix halves the errors",
+		"a heap that grows back after the restart passes",
+		"a late bug goes back",
+		"a scanner fails on unknown routes from the start",
+		"a short gap between two versions is no breach",
+		"a small canary that fails is not grave",
+		"a version that fails them all goes back",
+		"and stay if they come back",
+		"errors without a version are not the new version's",
+		"instances that go down together after six clean minutes have ten",
+		"it ends with its watch",
+		"one route broke just before",
+		"one that came back does",
+		"pods that turn unready together are asked about, and go back after the wait",
+		"quiet alerts alone earn no pass",
+		"rules that it doesn't list ask, and silence keeps the version",
+		"scrapes once a minute are no pauses",
+		"so does one whose tool announces only the end",
+		"the answer pages although the major outage has paged",
+		"the instances of a bad version stay down until its fix reaches them",
+		"the next stage starts cold for longer than the canary did",
+		"the old version failed as much in its last minutes",
+		"the rule only asks",
+		"the wait for an outage carries over",
+		"worse than the old version beside it",
+	},
+	"quote sentences from before 0.6.0": {
+		"a late outage ends by itself",
+		"an outage across the end of the bake",
+		"as bad as the last hour",
+		"late errors ask at once, and go back after ten minutes",
+	},
+	"`new_rules` other than": {"mean.plantest"}, // its config file is refused
+}
 
 func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
 	t.Parallel()
@@ -62,14 +101,19 @@ func requireSameResults(t *testing.T, daemonFile, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	changelog := readText(t, repositoryRoot+"/CHANGELOG.md")
 	for _, r := range newRunner(daemonFile).RunScript(t.Context(), script) {
-		words, isChanged := changedResults[r.Name]
-		switch {
-		case isChanged && !strings.Contains(changelog, words):
-			t.Errorf("%s: the changelog lacks %q", r.Name, words)
-		case !isChanged && r.Status != plantest.StatusPassed:
-			t.Errorf("%s: %s", r.Name, strings.Join(r.Details, "\n"))
+		name := cmp.Or(r.Name, filepath.Base(file))
+		if r.Status != plantest.StatusPassed && !isChangeAnnounced(t, name) {
+			t.Errorf("%s: %s", name, strings.Join(r.Details, "\n"))
 		}
 	}
+}
+
+func isChangeAnnounced(t *testing.T, test string) bool {
+	for words, tests := range changedResults {
+		if slices.Contains(tests, test) {
+			return strings.Contains(readText(t, repositoryRoot+"/CHANGELOG.md"), words)
+		}
+	}
+	return false
 }
