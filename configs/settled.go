@@ -31,43 +31,53 @@ const (
 
 var settledKeys = []settledKey{
 	{
-		[]settledPlace{inConfigFile, inPlan}, "edition", "2027",
+		[]settledPlace{inConfigFile, inPlan},
+		"edition", "2027",
 		"there is only one set of defaults", "to keep a former one, write its key, as the changelog of 0.7.0 says",
 	},
 	{
-		[]settledPlace{inConfigFile}, "new_rules", "enforce",
+		[]settledPlace{inConfigFile},
+		"new_rules", "enforce",
 		"no rule is held back as new", `to try a rule first, give it mode = "notify" in a template`,
 	},
 	{
-		[]settledPlace{inPlan}, "merge_rules", true,
+		[]settledPlace{inPlan},
+		"merge_rules", true,
 		"a plan always keeps the default rules", `to let only some roll back, name them in rules = […] beside decide = "auto". To drop one, give it enabled = false`,
 	},
 	{
-		[]settledPlace{inPlan}, "max_decides", true,
+		[]settledPlace{inPlan},
+		"max_decides", true,
 		"a version that stays below max passes", `to act on a smaller regression too, add worse_by = "1.25x" to the rule`,
 	},
 	{
-		[]settledPlace{inPlan}, "wait_for_instances", true,
+		[]settledPlace{inPlan},
+		"wait_for_instances", true,
 		"an early event always waits for its rollout", "to be paged sooner, set a shorter roll_out",
 	},
 	{
-		[]settledPlace{inRule}, "ask_without_old_scan", true,
+		[]settledPlace{inRule},
+		"ask_without_old_scan", true,
 		"all findings count if the previous version has no scan", "to count them always, set new_only = false",
 	},
 	{
-		[]settledPlace{inSource}, "watch_from_start", true,
+		[]settledPlace{inSource},
+		"watch_from_start", true,
 		"a deployment job is watched from its start", "to choose which events count, give the source its own status",
 	},
 	{
-		[]settledPlace{inHTTP}, "guard_ready", true,
+		[]settledPlace{inHTTP},
+		"guard_ready", true,
 		"ready needs a secret if /events has one", `give the pipeline a token whose may has "read"`,
 	},
 	{
-		[]settledPlace{inChannel}, "name_by_severity", true,
+		[]settledPlace{inChannel},
+		"name_by_severity", true,
 		"each severity has its own alertname", `match alertname=~"BakewatchRollback.*" in routes and silences`,
 	},
 	{
-		[]settledPlace{inChannel}, "keep_outage_critical", true,
+		[]settledPlace{inChannel},
+		"keep_outage_critical", true,
 		"a major outage stays critical during its rollback", "nothing replaces it",
 	},
 }

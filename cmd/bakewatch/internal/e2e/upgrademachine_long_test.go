@@ -143,13 +143,13 @@ func (m *scratchMachine) upgradeDuringWatch(section string, next builtRelease) {
 
 	const list, readFiles = "bakewatch list --config /etc/bakewatch/bakewatch.toml", "find /etc/bakewatch -type f | sort | xargs cksum"
 	watch, files := m.findOpenWatch(list), m.run(readFiles)
-		m.useRelease(next)
-		m.follow(section)
-		m.expectIn(m.follow("Check the daemon"), `version="`+next.version+`"`, "2.0.0")
-		m.run("bakewatch journal verify *.backup")
-		if m.findOpenWatch(list) != watch || m.run(readFiles) != files {
-			m.t.Fatalf("%s has changed the watch or the user's files", next.version)
-		}
+	m.useRelease(next)
+	m.follow(section)
+	m.expectIn(m.follow("Check the daemon"), `version="`+next.version+`"`, "2.0.0")
+	m.run("bakewatch journal verify *.backup")
+	if m.findOpenWatch(list) != watch || m.run(readFiles) != files {
+		m.t.Fatalf("%s has changed the watch or the user's files", next.version)
+	}
 	beginFault()
 	m.shop.expectOneRollbackTo("1.0.0")
 	m.run("bakewatch journal verify --authority --config /etc/bakewatch/bakewatch.toml")

@@ -143,7 +143,6 @@ type appStory struct {
 	labels               string // of the event
 }
 
-
 func (s appStory) parse(t *testing.T) *plantest.Script {
 	t.Helper()
 	folder, plans, loads := t.TempDir(), "", ""

@@ -33,5 +33,5 @@ func TestRefusalsAreReadFromTheLabelOfTheErrors(t *testing.T) {
 		"most names never existed": dns.tell(passes, shop(oneRoute, answering("NXDOMAIN", 0.8, always))),
 		"a client guesses names":   dns.tell(passes, shop(oneRoute, adding("NXDOMAIN", 4, fromRelease))),
 		"the others refuse too":    http.tell("advance 12m\nexpect no rollback", append(neighbors(outage), shop(oneRoute, outage))...),
-			}))
+	}))
 }

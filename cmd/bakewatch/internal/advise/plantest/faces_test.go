@@ -49,7 +49,7 @@ func TestAServiceThatGoesBackIsNoWitness(t *testing.T) {
 	own := shop(oneRoute, answering("500", 0.6, minutes{2.5, appFuture}))
 	own.restarts = []minutes{{2.45, 2.5}}
 	story := appStory{
-		apps: []app{own, git},
+		apps:   []app{own, git},
 		before: "passed 6 service=git\nannounce 7 service=git by=eve\nadvance 150s\n", script: "advance 4m\nexpect rollback 1.0\nexpect no message \"2 services got worse\"",
 	}
 	runAppStories(t, map[string]appStory{"its own release broke it": story})
