@@ -71,10 +71,6 @@ func newLoginService(at web.IdentityProvider) *web.LoginService {
 	}
 }
 
-func newFuncReturningFakeDesk(d *fakeDesk) func(context.Context) (watcher.Desk, error) {
-	return func(context.Context) (watcher.Desk, error) { return d, nil }
-}
-
 // noRedirectTestBrowser stores cookies and doesn't follow redirects.
 type noRedirectTestBrowser struct {
 	http.Client

@@ -32,7 +32,7 @@ func TestChartNamesItsImagesVersionAndWarnsOfAnother(t *testing.T) {
 		{":" + own, "podLabels: {app.kubernetes.io/version: mine}", "mine", false},
 	} {
 		values := "image: " + repository + c.suffix + "\nnamespaces: [shop]\nnats: {url: 'nats://nats', nkeySecret: a}\nserviceMonitor: {enabled: true}\n" + c.values
-		output, err := runHelmOnChart(t, cluster.Kubeconfig, values, "install", "--dry-run=client")
+		output, err := runHelmOnChart(t, cluster.Kubeconfig, values, "install", "--dry-run=server")
 		if err != nil || !strings.Contains(output, `"app.kubernetes.io/version": "`+c.podLabel+`"`) {
 			t.Fatalf("%+v: the pod lacks the label: %v\n%s", c, err, output)
 		}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,7 +17,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cli"
 	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/kubetest"
 	"github.com/bakewatch/bakewatch/internal/testkit"
@@ -113,7 +113,9 @@ func startProgramOfPod(t *testing.T, program, root string, cluster *kubetest.Clu
 			t.Fatal("the daemon has exited")
 		default:
 		}
-		return cli.Run(t.Context(), []string{"health", args[1]}, strings.NewReader(""), io.Discard, io.Discard) == 0
+		probe := exec.CommandContext(t.Context(), program, "health", args[1])
+		probe.Env = append(os.Environ(), runAsDaemonEnvVar+"=1")
+		return probe.Run() == nil
 	})
 	return d
 }
