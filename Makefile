@@ -26,7 +26,7 @@ SCALE     ?=
 # Flags of the benchmark, such as -update, -runs=N or -cells='^cold start'. See go run ./cmd/benchmark -help.
 QUALITY   ?=
 
-MODULES    = . tools tools/dist tools/services
+MODULES    = . tools/dist tools/services
 # The folders of the main module's Go files that match a pattern.
 folders    = $(sort $(dir $(shell grep -rlE --include='*.go' --exclude-dir=tools --exclude-dir=testdata '$(1)' .)))
 # Code that starts goroutines, or guards against them. Elsewhere, the race detector would find nothing.
