@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"runtime/debug"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
 )
@@ -31,19 +33,47 @@ func measureControls(pattern *regexp.Regexp) error {
 }
 
 func measureSettings(story draw.Story, releases []draw.Release, pattern *regexp.Regexp) error {
-	for _, setting := range draw.Settings {
-		if !pattern.MatchString(story.Name + " " + setting.Name) {
-			continue
+	settings := slices.DeleteFunc(slices.Clone(draw.Settings), func(s draw.Setting) bool { return !pattern.MatchString(story.Name + " " + s.Name) })
+	if len(settings) == 0 {
+		return nil
+	}
+	results, err := judgeBySettings(story, releases, settings)
+	if err != nil {
+		return err
+	}
+	for i, setting := range settings {
+		var byDefault []draw.Result
+		if j := slices.IndexFunc(settings, func(s draw.Setting) bool { return s.IsDefaultOf(setting) }); j >= 0 {
+			byDefault = results[j]
 		}
-		results, err := judgeEach(releases, func(r draw.Release, ctx context.Context, lines string) (draw.Result, error) {
-			return r.Judge(ctx, setting.Lines+lines)
-		})
-		if err != nil {
-			return err
-		}
-		fmt.Print(draw.FormatStory(story, setting, results))
+		fmt.Print(draw.FormatStory(story, setting, results[i], byDefault))
 	}
 	return nil
+}
+
+// judgeBySettings returns the results of each setting.
+func judgeBySettings(story draw.Story, releases []draw.Release, settings []draw.Setting) ([][]draw.Result, error) {
+	defer debug.SetGCPercent(debug.SetGCPercent(drawGCPercent))
+	var plans []string
+	for _, setting := range settings {
+		lines, err := setting.Lines()
+		if err != nil {
+			return nil, err
+		}
+		plans = append(plans, story.Lines+lines+*planLines)
+	}
+	all := make([][]draw.Result, len(settings))
+	for _, r := range releases {
+		results, err := r.JudgeBy(context.Background(), plans...)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", r, err)
+		}
+		for i, result := range results {
+			printResult(settings[i].Name+": ", result)
+			all[i] = append(all[i], result)
+		}
+	}
+	return all, nil
 }
 
 func measurePeers(story draw.Story, releases []draw.Release, pattern *regexp.Regexp) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/drawnplans"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 )
 
 // drawGCPercent is lower than for the other runs, because a large service has a million samples.
@@ -27,11 +28,22 @@ func measureDrawnReleases(pattern *regexp.Regexp) error {
 }
 
 func measureDrawnDays(pattern *regexp.Regexp) error {
-	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedDaysSeed), chooseDaysCount(), draw.NewDays, draw.Days.Judge)
+	taught, err := harness.ReadPlanOfREADME()
 	if err != nil {
 		return err
 	}
-	return outputReport("days", draw.FormatDaysReport(results))
+	report := ""
+	for _, plan := range []struct{ name, lines string }{{"the default rules", ""}, {"the README's plan", taught}} {
+		judge := func(d draw.Days, ctx context.Context, more string) (draw.DaysResult, error) {
+			return d.Judge(ctx, plan.lines+more)
+		}
+		results, err := judgeMatchingDays(pattern, firstSeed.or(publishedDaysSeed), chooseDaysCount(), draw.NewDays, judge)
+		if err != nil {
+			return err
+		}
+		report += draw.FormatDaysReport(plan.name, results) + "\n"
+	}
+	return outputReport("days", report)
 }
 
 func measureAftermaths(pattern *regexp.Regexp) error {
@@ -138,12 +150,16 @@ func judgeEach[D fmt.Stringer, R judged](drawn []D, judge func(D, context.Contex
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", one, err)
 		}
-		if *shouldExplain {
-			fmt.Fprintf(os.Stderr, "%s\n%s\n", result, result.Story())
-		} else if result.Mistake() != "" {
-			fmt.Fprintln(os.Stderr, result)
-		}
+		printResult("", result)
 		results = append(results, result)
 	}
 	return results, nil
+}
+
+func printResult(prefix string, result judged) {
+	if *shouldExplain {
+		fmt.Fprintf(os.Stderr, "%s%s\n%s\n", prefix, result, result.Story())
+	} else if result.Mistake() != "" {
+		fmt.Fprintf(os.Stderr, "%s%s\n", prefix, result)
+	}
 }

@@ -40,7 +40,7 @@ var (
 	areLimits       = flag.Bool("limits", false, "measure only drawn plans, against the alerts that their authors would have written; it takes the flags of -draw")
 	isDayOnCall     = flag.Bool("oncall", false, "measure only what a drawn day of four teams does in their pagers and chats; it needs Alertmanager on PATH, and takes -seed, -runs and -explain")
 	areWorkers      = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
-	areControls     = flag.Bool("controls", false, "compare only the default rules, the same with control = true, other tools and an oracle on the same releases; -cells chooses by the names of the rows")
+	areControls     = flag.Bool("controls", false, "compare only the default rules and the README's plan, each with and without a control, other tools and an oracle on the same releases; -cells chooses by the names of the rows")
 	firstSeed       = newSeedFlag("seed", "the `number` of the first seed, instead of that of the published figures; tune only on those below 1000000")
 	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 

@@ -81,7 +81,7 @@ func (t *tally) add(is bool) {
 
 func (t tally) String() string { return fmt.Sprintf("%d of %d", t.yes, t.all) }
 
-const daysReport = `# Drawn days (seeds %d to %d)
+const daysReport = `# Drawn days with %s (seeds %d to %d)
 
 | what | measured |
 |---|---|
@@ -92,14 +92,16 @@ const daysReport = `# Drawn days (seeds %d to %d)
 | plainly bad releases that go back by themselves, even if more follow | %s |
 | their median time from their first work, after two clean starts | %s |
 | fixes that work, and are rolled back | %s |
+| healthy releases in an outage: rolled back | %s |
+| the same: ends blamed | %s |
 `
 
 // FormatDaysReport returns a page of Markdown.
-func FormatDaysReport(all []DaysResult) string {
+func FormatDaysReport(plan string, all []DaysResult) string {
 	if len(all) == 0 {
 		return ""
 	}
-	var skips, badTargets, passes, caught, incidents, fixes tally
+	var skips, badTargets, passes, caught, incidents, fixes, inOutage, blamed tally
 	var times []int
 	for _, r := range all {
 		times = append(times, r.listTimesAfterCleanStarts()...)
@@ -117,12 +119,16 @@ func FormatDaysReport(all []DaysResult) string {
 			if v.intent == workingFix {
 				fixes.add(v.wasRolledBack)
 			}
+			if v.distraction.isOutage() {
+				inOutage.add(v.wasRolledBack)
+				blamed.add(v.wasRolledBack && !v.wasCleared)
+			}
 			if v.hasShownHarm() {
 				caught.add(v.wasRolledBack)
 			}
 		}
 	}
-	return fmt.Sprintf(daysReport, all[0].days.seed, all[len(all)-1].days.seed, skips, badTargets, passes, caught, incidents, formatMedian(times), fixes) + formatPageRows(all)
+	return fmt.Sprintf(daysReport, plan, all[0].days.seed, all[len(all)-1].days.seed, skips, badTargets, passes, caught, incidents, formatMedian(times), fixes, inOutage, blamed) + formatPageRows(all)
 }
 
 func formatMedian(times []int) string {

@@ -21,11 +21,11 @@ const (
 // deployed is a version, and what happened to it.
 type deployed struct {
 	version
-	service                service
-	firstWorkAt            int
-	liveAt                 int // the end of its rollout
-	wasKept, wasRolledBack bool
-	outcome                watcher.WatchOutcome // empty: it was replaced during its watch
+	service                            service
+	firstWorkAt                        int
+	liveAt                             int // the end of its rollout
+	wasKept, wasRolledBack, wasCleared bool
+	outcome                            watcher.WatchOutcome // empty: it was replaced during its watch
 
 	pages                    []actions.Message // without all-clears
 	wasGrave, wasPagedInTime bool

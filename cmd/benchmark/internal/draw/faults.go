@@ -109,5 +109,19 @@ func breakLateOn(isChosen func(*flow) bool) func(*world, dice) {
 }
 
 func breakBothVersions(w *world, d dice) {
-	w.harm(watched, span{w.rollout.firstWorkAt, forever}, w.fault.drawTrouble(d), everywhere)
+	w.harm(watched, span{w.rollout.firstWorkAt, forever}, w.fault.drawTrouble(d), w.untilGone(0))
+}
+
+func breakBothVersionsLate(w *world, d dice) { breakLateOn(w.untilGone(0))(w, d) }
+
+// breakWhatOutlivesIt is like a poisoned cache, or a backlog.
+func breakWhatOutlivesIt(w *world, d dice) {
+	harm, lingers := w.fault.drawTrouble(d), d.seconds(minute, 8*minute)
+	w.notef("it lingers for %s", duration(lingers))
+	w.harm(watched, span{w.rollout.firstWorkAt, forever}, harm, w.untilGone(lingers))
+}
+
+// untilGone chooses the requests of all versions, until some time after the new one has gone.
+func (w *world) untilGone(lingers int) func(*flow) bool {
+	return func(f *flow) bool { return f.t < w.goneAt+lingers }
 }

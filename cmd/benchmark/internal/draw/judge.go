@@ -3,6 +3,7 @@ package draw
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/ablation"
@@ -18,7 +19,7 @@ const readAhead = 11 * time.Minute
 
 var ruleCache = kinds.NewRuleCache()
 
-// Judge runs the daemon's loop until the watch ends or decides on a rollback. No one answers questions.
+// Judge runs the daemon's loop until the watch ends, also after a rollback. No one answers questions.
 // The lines of TOML are added to the service's plan.
 func (r Release) Judge(ctx context.Context, planLines string) (Result, error) {
 	return newWorld(r).judge(ctx, planLines)
@@ -31,7 +32,7 @@ func (w *world) judge(ctx context.Context, planLines string) (Result, error) {
 
 func (w *world) judgeSamples(ctx context.Context, sampler *harness.Sampler, users map[int]experience, planLines string) (Result, error) {
 	result := w.newResult(users)
-	s := &stage{Sampler: sampler, release: w.Release, users: users}
+	s := &stage{Sampler: sampler, release: w.Release, users: users, rolledBackAt: forever}
 	err := w.watch(ctx, s, planLines, &result)
 	result.controls = s.controls
 	result.failedRequests = w.countFailed(s.users, span{0, result.outcome.RolledBackAt})
@@ -54,19 +55,39 @@ func (w *world) watch(ctx context.Context, sampler rules.Sampler, planLines stri
 	}
 	daemon, err := simulation.New(ctx, simulation.Config{
 		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{sampler, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
-		StartsControls: true, OnMessage: result.recordMessage,
+		StartsControls: true, RollbackEndsAt: w.findRollbackEnd, OnMessage: result.recordMessage,
 		OnEntry: func(entries []watcher.Entry) {
 			result.recordEntry(entries)
 			if s, isStage := sampler.(*stage); isStage {
-				s.followControl(entries[len(entries)-1])
+				s.follow(entries[len(entries)-1])
 			}
 		},
 	})
 	if err != nil {
 		return err
 	}
-	return w.run(ctx, daemon, &result.outcome)
+	if err := w.run(ctx, daemon, &result.outcome); err != nil {
+		return err
+	}
+	if _, canReplay := sampler.(*stage); canReplay && result.isRolledBack() {
+		result.isAfterRollback = true
+		return w.followRollback(ctx, daemon, result)
+	}
+	return nil
 }
+
+// followRollback goes on until the watch has said what the rollback has shown.
+func (w *world) followRollback(ctx context.Context, daemon *simulation.Simulation, result *Result) error {
+	lane, end := w.events[slices.IndexFunc(w.events, isOfWatched)].LaneID(), w.service.rollbackEndsAt(result.outcome.RolledBackAt)+timeAfterRollback
+	for daemon.Lane(lane).OpenWatch != nil && harness.SecondOf(daemon.Now()) < end {
+		if err := daemon.AdvanceTo(ctx, daemon.Now().Add(scrapeInterval*time.Second)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isOfWatched(d rules.Deployment) bool { return d.Service == watched }
 
 func (w *world) run(ctx context.Context, daemon *simulation.Simulation, o *harness.Outcome) error {
 	for _, d := range w.events {
@@ -125,4 +146,18 @@ func (r Release) Prepare(ctx context.Context) func() (ablation.Result, error) {
 		result, err := w.judgeSamples(ctx, sampler, users, "")
 		return ablation.Result{Outcome: result.outcome, IsBad: r.fault.name != noFault.name, FailedRequests: int(result.failedRequests)}, err
 	}
+}
+
+// JudgeBy plays the release once, and judges it with each of the plans.
+func (r Release) JudgeBy(ctx context.Context, plans ...string) (results []Result, _ error) {
+	w := newWorld(r)
+	store, users := w.play()
+	for _, lines := range plans {
+		result, err := w.judgeSamples(ctx, harness.NewSampler(store, readAhead), users, lines)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, result)
+	}
+	return results, nil
 }

@@ -39,7 +39,7 @@ func TestPeersRollBackAtKnownTimes(t *testing.T) {
 		c.change(&r)
 		scrapes := []Scrapes{r.Scrape()}
 		for i, want := range c.want {
-			if row := FormatPeer(Story{name, c.change}, Peers[i], scrapes); !strings.Contains(row, "| "+want+" |") {
+			if row := FormatPeer(Story{Name: name, change: c.change}, Peers[i], scrapes); !strings.Contains(row, "| "+want+" |") {
 				t.Errorf("want %s in %s", want, row)
 			}
 		}
@@ -90,7 +90,7 @@ func TestBakewatchIsChargedLikeItsPeers(t *testing.T) {
 	}
 	delay := result.outcome.RolledBackAt - result.firstWorkAt
 	want := fmt.Sprintf("| 1 of 1 | 0 | %s | %d |", duration(delay), failedPerSecond*delay)
-	if row := FormatStory(Story{change: withSteadyErrors}, Setting{}, []Result{result}); !strings.Contains(row, want) {
+	if row := FormatStory(Story{change: withSteadyErrors}, Setting{}, []Result{result}, nil); !strings.Contains(row, want) {
 		t.Errorf("want %s in %s", want, row)
 	}
 }

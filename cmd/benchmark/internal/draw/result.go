@@ -29,11 +29,15 @@ type Result struct {
 	wasTaskNamed   bool
 	wasBlamed      bool
 	failedRequests float64 // until the rollback
+
+	// isAfterRollback keeps all but the story and wasCleared as they were at the decision.
+	isAfterRollback, wasCleared bool
 }
 
 func (r Result) isCalm() bool       { return r.class == healthy || r.class == changed }
 func (r Result) isPaged() bool      { return r.outcome.PagedAt < forever }
 func (r Result) isRolledBack() bool { return r.outcome.RolledBackAt < forever }
+func (r Result) endsBlamed() bool   { return r.isRolledBack() && !r.wasCleared }
 func (r Result) hasPassed() bool    { return r.outcome.HasPassed }
 func (r Result) isGrave() bool      { return r.graveAt < r.outcome.EndedAt }
 func (r Result) isPagedLate() bool  { return r.isGrave() && r.outcome.PagedAt > r.graveAt+pageDeadline }
@@ -53,6 +57,10 @@ func (r Result) Story() string { return r.outcome.Story }
 
 // recordMessage also counts the dependency's pages if the version is healthy, because they have the same cause then.
 func (r *Result) recordMessage(channel string, m actions.Message) {
+	if r.isAfterRollback {
+		r.outcome.Tell(m.At, channel+": "+m.PlainText())
+		return
+	}
 	r.outcome.RecordMessage(channel, m)
 	if channel == harness.Pager && m.Service == watched {
 		r.pages = append(r.pages, m)
@@ -63,8 +71,12 @@ func (r *Result) recordMessage(channel string, m actions.Message) {
 }
 
 func (r *Result) recordEntry(entries []watcher.Entry) {
-	r.outcome.RecordEntry(entries)
 	e := entries[len(entries)-1]
+	if r.isAfterRollback {
+		r.wasCleared = r.wasCleared || clearsVersion(e)
+		return
+	}
+	r.outcome.RecordEntry(entries)
 	r.fingerprint.addEntry(e)
 	r.wasTaskNamed = r.wasTaskNamed || e.NoteTopic == watcher.NoteTopicTask
 	r.wasBlamed = r.wasBlamed || blamesDeployment(e)
@@ -72,3 +84,5 @@ func (r *Result) recordEntry(entries []watcher.Entry) {
 		r.target = e.Ruling.RollbackTarget.Version
 	}
 }
+
+func clearsVersion(watcher.Entry) bool { return false }

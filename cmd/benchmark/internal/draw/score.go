@@ -18,7 +18,10 @@ import (
 const (
 	scoredReleases, scoredWideReleases, scoredDays = 1500, 300, 75
 
-	ScoredSeeds = scoredReleases + scoredWideReleases + scoredDays
+	// The first releases and days have a second line, with the README's plan.
+	taughtReleases, taughtDays = 300, 15
+
+	ScoredSeeds = scoredReleases + scoredWideReleases + scoredDays + taughtReleases + taughtDays
 )
 
 // ScorecardFile records how the seeds end. It is in this package's folder.
@@ -48,7 +51,29 @@ func ListScoredFrom(million uint64, count int) (seeds []Scored) {
 	for i := range shareOf(scoredDays) {
 		seeds = append(seeds, NewDays(million+i))
 	}
+	for i := range shareOf(taughtReleases) {
+		seeds = append(seeds, taught{New(million + FirstFullSeed + i)})
+	}
+	for i := range shareOf(taughtDays) {
+		seeds = append(seeds, taught{NewDays(million + i)})
+	}
 	return seeds
+}
+
+// taught is a seed with the README's plan.
+type taught struct{ Scored }
+
+func (t taught) String() string { return "README " + t.Scored.String() }
+func (t taught) Name() string   { return "README " + t.Scored.Name() }
+
+func (t taught) Score(ctx context.Context, planLines string) (scorecard.Line, string, error) {
+	lines, err := harness.ReadPlanOfREADME()
+	if err != nil {
+		return scorecard.Line{}, "", err
+	}
+	line, story, err := t.Scored.Score(ctx, lines+planLines)
+	line.Name = t.Name()
+	return line, story, err
 }
 
 // Name implements Scored.
@@ -71,12 +96,14 @@ func (r Result) score() scorecard.Line {
 		formatOutcome(f.outcome, r.isRolledBack()), harness.FormatSecond(r.outcome.PagedAt), harness.FormatSecond(r.outcome.RolledBackAt), f.rule, strings.Join(f.guards, ","))
 	if r.release.fault.name == noFault.name {
 		line.Mark(scorecard.HealthyRolledBack, r.isRolledBack())
+		line.Mark(scorecard.HealthyBlamed, r.endsBlamed())
 		line.Mark(scorecard.HealthyPaged, r.isCalm() && r.isPaged())
 		line.Mark(scorecard.HealthyHeld, r.isCalm() && !r.hasPassed())
 		line.Mark(scorecard.FalseSentence, r.wasBlamed && r.release.distraction.isOutage())
 	} else {
 		line.FailedRequests = int(r.failedRequests)
 		line.Mark(scorecard.BadPassed, r.hasPassed())
+		line.Mark(scorecard.BadCleared, r.wasCleared)
 		line.Mark(scorecard.BadLeftLive, r.class == plainlyBad && !r.isRolledBack())
 	}
 	line.Mark(scorecard.WrongTarget, r.isRolledBack() && starts(r.release.service) && r.target != oldVersion)
@@ -124,10 +151,12 @@ func (r DaysResult) markRelease(line *scorecard.Line, v *deployed) {
 	hasPassed := v.outcome == watcher.OutcomePassed
 	if v.isBad() {
 		line.Mark(scorecard.BadPassed, hasPassed)
+		line.Mark(scorecard.BadCleared, v.wasCleared)
 		line.Mark(scorecard.PagedTooOften, r.isNoisy(v))
 	} else {
 		isSlower := v.distraction.name == meantSlowdown.name
 		line.Mark(scorecard.HealthyRolledBack, v.wasRolledBack && !isSlower)
+		line.Mark(scorecard.HealthyBlamed, v.wasRolledBack && !v.wasCleared && !isSlower)
 		line.Mark(scorecard.HealthyPaged, r.isNoisy(v))
 		line.Mark(scorecard.HealthyHeld, v.mustPass() && !hasPassed)
 		line.Mark(scorecard.FalseSentence, v.wasBlamed && v.distraction.isOutage())

@@ -4,22 +4,27 @@ import "slices"
 
 // Story is one kind of release, for any service that could have a control.
 type Story struct {
-	Name   string
+	Name string
+	// Lines are added to each plan.
+	Lines  string
 	change func(*Release)
 }
 
 // Stories are those that a control or the pace can change.
 var Stories = []Story{
-	{"healthy, in an outage that no other service shows", withDistraction("unseen-outage", failingOrSlow...)},
-	{"bad, with late errors that spare the old version", withFault(fault{name: "late-errors", class: badLookalike, symptom: failing, apply: breakLateOn(onNew)})},
-	{"bad, with late errors that harm the old version too", withFault(fault{name: "late-shared-errors", class: badLookalike, symptom: failing, apply: breakLateOn(everywhere)})},
-	{"bad from the start, with errors that harm the old version too", withFault(fault{name: "breaks-both-versions", class: badLookalike, symptom: failing, apply: breakBothVersions})},
-	{"bad, with a steady 20% of errors and no earlier starts", withSteadyErrors},
-	{"healthy, with a cold start that halves every 15 to 90s", withDistraction("fading-start", failing)},
-	{"healthy, with a cold start that falls evenly for 2 to 5m", withEvenFade(2*minute, 5*minute)},
-	{"healthy, with a cold start that falls evenly for 5 to 10m", withEvenFade(5*minute, 10*minute)},
-	{"healthy, with any distraction", withAnyDistraction},
-	{"healthy and undisturbed", func(*Release) {}},
+	{Name: "healthy, in an outage that no other service shows", change: withDistraction("unseen-outage", failingOrSlow...)},
+	{Name: "bad, with late errors that spare the old version", change: withFault(fault{name: "late-errors", class: badLookalike, symptom: failing, apply: breakLateOn(onNew)})},
+	{Name: "bad, with late errors that harm the old version too", change: withFault(fault{name: "late-shared-errors", class: badLookalike, symptom: failing, apply: breakBothVersionsLate})},
+	{Name: "bad from the start, with errors that harm the old version too", change: withFault(fault{name: "breaks-both-versions", class: badLookalike, symptom: failing, apply: breakBothVersions})},
+	{Name: "bad from the start, with errors that outlive it by 1 to 8m", change: withFault(fault{name: "lingering-errors", class: badLookalike, symptom: failing, apply: breakWhatOutlivesIt})},
+	{Name: "bad, with a steady 20% of errors and no earlier starts", change: withSteadyErrors},
+	{Name: "healthy, with a cold start that halves every 15 to 90s", change: withDistraction("fading-start", failing)},
+	{Name: "healthy, with a cold start that falls evenly for 2 to 5m", change: withEvenFade(2*minute, 5*minute)},
+	{Name: "healthy, with a cold start that falls evenly for 5 to 10m", change: withEvenFade(5*minute, 10*minute)},
+	{Name: "healthy, and slow for 2m of a written warm-up of 8m", Lines: "warm_up = '8m'\n", change: withSlowStart},
+	{Name: "healthy, in an outage of 2 to 4m, late in the bake", change: withShortOutage},
+	{Name: "healthy, with any distraction", change: withAnyDistraction},
+	{Name: "healthy and undisturbed", change: func(*Release) {}},
 }
 
 // minStoryRate gives one instance of most services enough requests to compare.
@@ -74,5 +79,20 @@ func withEvenFade(shortest, longest int) func(*Release) {
 			w.notef("%s, gone after %s", w.coldTrouble(), duration(length))
 			w.fadeStart(func(age int) float64 { return max(0, 1-float64(age)/float64(length)) })
 		}
+	}
+}
+
+func withSlowStart(r *Release) {
+	withDistraction("fading-start", slow)(r)
+	r.distraction.apply = func(w *world, _ dice) {
+		w.fadeStart(func(age int) float64 { return oneIf(age < 2*minute) })
+	}
+}
+
+func withShortOutage(r *Release) {
+	withDistraction("unseen-outage", failingOrSlow...)(r)
+	r.distraction.when = func(w *world, d dice) span {
+		from := w.rollout.endsAt + d.seconds(2*cleanTime, latestOnset)
+		return span{from, from + d.seconds(2*minute, 4*minute)}
 	}
 }

@@ -63,8 +63,9 @@ func (e experience) countFailed(demand float64) float64 {
 // job plays one service of a world.
 type job struct {
 	service
-	targets []*target
-	effects []effect
+	targets   []*target
+	effects   []effect
+	flagOffAt int
 }
 
 // play returns all samples, and what the watched service's users experience at each tick.
@@ -100,7 +101,7 @@ func (w *world) play() (*harness.Store, map[int]experience) {
 }
 
 func (w *world) newJob(name string, s service, store *harness.Store) job {
-	j := job{service: s}
+	j := job{service: s, flagOffAt: w.goneAt}
 	for _, i := range w.instances {
 		if i.job == name {
 			j.targets = append(j.targets, w.newTarget(i, s, store))
@@ -139,7 +140,7 @@ func (j *job) serve(t int) experience {
 			case r.isProbe:
 				i.count(j.probe(f))
 			case !isServing, r == paymentRoute && !j.hasPayments:
-			case starts(j.service) || t < 0:
+			case starts(j.service), t < 0, t >= j.flagOffAt:
 				j.send(i, f, 1/serving, &users)
 			default:
 				j.send(i, f, (1-toggledShare)/serving, &users)

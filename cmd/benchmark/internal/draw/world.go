@@ -85,11 +85,12 @@ type world struct {
 
 	allDown, allUnready span // also for instances that start meanwhile
 	unscraped           span
+	goneAt              int // when a rollback has removed the new version
 	lastsUntil          int // if that is later than the end of the watch
 }
 
 func newWorld(r Release) *world {
-	w := &world{Release: r}
+	w := &world{Release: r, goneAt: forever}
 	for _, job := range neighbors {
 		w.addInstance(job, oldVersion, -2*history, tick)
 	}

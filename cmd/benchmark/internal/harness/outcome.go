@@ -57,13 +57,13 @@ func (o *Outcome) RecordEntry(entries []watcher.Entry) {
 	}
 	for _, v := range e.Evaluations {
 		if v.Verdict == rules.VerdictBreached || e.Outcome != "" {
-			o.tell(e.At, fmt.Sprintf("%s is %s, at most %s: %s %s", v.RuleName, v.Verdict, v.MaxPower, v.Reason, v.MaxPowerReason))
+			o.Tell(e.At, fmt.Sprintf("%s is %s, at most %s: %s %s", v.RuleName, v.Verdict, v.MaxPower, v.Reason, v.MaxPowerReason))
 		}
 	}
 	now := SecondOf(e.At)
 	if e.Ruling != nil {
 		o.Rulings = append(o.Rulings, e.Ruling.Power)
-		o.tell(e.At, fmt.Sprintf("%s: %s", e.Kind, e.Ruling.Power))
+		o.Tell(e.At, fmt.Sprintf("%s: %s", e.Kind, e.Ruling.Power))
 		if e.Ruling.Power >= rules.PowerAsk && o.FoundAt == Never {
 			o.FoundAt, o.Reason = now, e.Ruling.DecidingRuleName+": "+strings.Join(e.Ruling.Reasons, " ")
 		}
@@ -79,15 +79,16 @@ func (o *Outcome) RecordEntry(entries []watcher.Entry) {
 // RecordMessage is a simulation's OnMessage.
 func (o *Outcome) RecordMessage(channel string, m actions.Message) {
 	if channel != Pager {
-		o.tell(m.At, channel+": "+m.PlainText())
+		o.Tell(m.At, channel+": "+m.PlainText())
 		return
 	}
-	o.tell(m.At, channel+": "+m.Title)
+	o.Tell(m.At, channel+": "+m.Title)
 	if m.Service == o.service {
 		o.PagedAt = min(o.PagedAt, SecondOf(m.At))
 	}
 }
 
-func (o *Outcome) tell(at time.Time, text string) {
+// Tell adds to the Story.
+func (o *Outcome) Tell(at time.Time, text string) {
 	o.Story += fmt.Sprintf("%8s  %s\n", FormatSecond(SecondOf(at)), strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n            "))
 }

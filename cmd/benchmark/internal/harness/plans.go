@@ -19,7 +19,8 @@ import (
 // The simulation calls none of these addresses and commands.
 const daemonFile = `plans = ["*.toml"]
 prometheus.main.url = "http://127.0.0.1:9"
-executor.deployer   = { use = "exec", command = ["/usr/local/bin/rollback"], start_control = ["/usr/local/bin/start"], stop_control = ["/usr/local/bin/stop"] }
+executor.deployer   = { use = "exec", command = ["/usr/local/bin/rollback"] }
+executor.starter    = { use = "exec", command = ["/usr/local/bin/rollback"], start_control = ["/usr/local/bin/start"], stop_control = ["/usr/local/bin/stop"] }
 channel.pager       = { use = "webhook", url = "http://127.0.0.1:9/pager" }
 channel.chat        = { use = "webhook", url = "http://127.0.0.1:9/chat" }
 group.oncall.people = ["ana", "ben"]
@@ -71,7 +72,7 @@ func loadFromFiles(linesByService map[string]string, inCluster []string) ([]rule
 		daemonText += strings.Join(calendarLine.FindAllString(lines, -1), "")
 		lines = calendarLine.ReplaceAllString(lines, "")
 		for _, usual := range usualKeys {
-			if !strings.Contains(lines, usual.key+" = ") {
+			if !regexp.MustCompile(usual.key + " += ").MatchString(lines) {
 				lines = usual.key + " = " + usual.value + "\n" + lines
 			}
 		}

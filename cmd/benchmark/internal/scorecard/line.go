@@ -16,6 +16,8 @@ type Mistake string
 // The mistakes that have a total.
 const (
 	HealthyRolledBack Mistake = "healthy rolled back"
+	HealthyBlamed     Mistake = "healthy ends blamed"
+	BadCleared        Mistake = "bad cleared"
 	HealthyPaged      Mistake = "healthy paged"
 	BadPassed         Mistake = "bad passed"
 	WrongTarget       Mistake = "wrong target"
@@ -26,7 +28,7 @@ const (
 	PagedTooOften     Mistake = "bad paged too often"
 )
 
-var allMistakes = []Mistake{HealthyRolledBack, HealthyPaged, BadPassed, WrongTarget, FalseSentence, HealthyHeld, BadLeftLive, ToldLate, PagedTooOften}
+var allMistakes = []Mistake{HealthyRolledBack, HealthyBlamed, HealthyPaged, BadPassed, BadCleared, WrongTarget, FalseSentence, HealthyHeld, BadLeftLive, ToldLate, PagedTooOften}
 
 // Line is the result of one seed.
 type Line struct {
