@@ -30,7 +30,7 @@ type DaemonConfig struct {
 	HTTP                              HTTPServerConfig           `toml:"http" doc:"The HTTP API."`
 	ChannelsForMessagesWithoutPlan    rules.NotificationChannels `toml:"notify" doc:"For messages that don't belong to a plan, and for plans without channels. Default: chat = [\"log\"]."`
 	SignatureRequirements             SignatureRequirements      `toml:"trust" doc:"Signatures of events, votes and commands."`
-	UnattendedRollbackBudgets         UnattendedRollbackBudgets  `toml:"budget" doc:"How many rollbacks may happen without asking people."`
+	UnattendedRollbackBudgets         UnattendedRollbackBudgets  `toml:"budget" doc:"How many rollbacks may happen without asking people. The defaults count only those that haven't been seen to help. A budget that you write counts all."`
 
 	VoterGroups                     map[string]VoterGroup              `toml:"group" doc:"People to ask, by group name."`
 	People                          map[string]rules.PersonIdentifiers `toml:"person" doc:"How people identify themselves, by the name under which they vote."`
@@ -149,6 +149,8 @@ type VoterGroup struct {
 type UnattendedRollbackBudgets struct {
 	PerLane  *rules.UnattendedRollbackBudget `toml:"lane" renamed:"per_service" doc:"Per service and environment, or \"none\" for no limit. A plan can set its own."`
 	AllLanes *rules.UnattendedRollbackBudget `toml:"all" doc:"For all services together, or \"none\" for no limit."`
+	// These say that the file leaves a budget at its default.
+	IsPerLaneFuse, IsAllLanesFuse bool `toml:"-"`
 }
 
 func defaultUnattendedRollbackBudgets() UnattendedRollbackBudgets {
@@ -156,6 +158,11 @@ func defaultUnattendedRollbackBudgets() UnattendedRollbackBudgets {
 		PerLane:  &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 2, Period: rules.Duration(24 * time.Hour)},
 		AllLanes: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 3, Period: rules.Duration(time.Hour)},
 	}
+}
+
+// Overall returns the budget of all services, as the journal has it.
+func (b UnattendedRollbackBudgets) Overall() rules.OverallBudget {
+	return rules.OverallBudget{Limit: b.AllLanes, IsFuse: b.IsAllLanesFuse}
 }
 
 // nilIfUnlimitedBudget returns nil for the budget "none".

@@ -12,7 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
-	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
 	"github.com/bakewatch/bakewatch/internal/pace"
 	"github.com/bakewatch/bakewatch/internal/phrase"
@@ -160,12 +159,14 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 }
 
 func (e *planExplainer) explainWait(p rules.Plan) {
-	wait := rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait)
-	if wait == 0 {
+	r := course.ReleaseOf(&p, rules.Deployment{})
+	if r.Wait == 0 {
 		e.writeLine("A rollback doesn't wait for a slow start, or for a late regression to end (wait_if_unsure).")
 		return
 	}
-	e.writeLine("A rollback waits up to %s for a slow start, or for a late regression to end (wait_if_unsure). Limits that you set wait only for the warm-up.", wait)
+	e.writeLine("A rollback waits up to %s for a slow start, %s for a late regression to end, and %s while one fades (wait_if_unsure).",
+		rules.Duration(r.Wait), rules.Duration(r.LateWait), rules.Duration(r.FadeWait))
+	e.writeLine("    A longer outage can roll back a healthy version. Only a rule with for, or a static threshold, doesn't wait.")
 }
 
 func (e *planExplainer) explainPace(p rules.Plan) {
@@ -181,8 +182,6 @@ func (e *planExplainer) explainPace(p rules.Plan) {
 	} else {
 		e.writeLine("    The warm-up stays as it is, because the plan sets it, or because it is short already.")
 	}
-	wait := rules.Duration(guard.WaitInMajorOutage(course.ReleaseOf(&p, rules.Deployment{})))
-	e.writeLine("    For a major outage that starts late, the rollback waits only %s. A longer outage can roll back a healthy version.", wait)
 }
 
 func (e *planExplainer) explainStages(p rules.Plan) {
@@ -350,7 +349,11 @@ func (e *planExplainer) explainRollback(r rules.RollbackSpec) {
 	if r.StartsControl {
 		e.writeLine("    At the first sign of errors or slowness, one instance of that version serves as a control, for at most %s.", rules.Duration(control.Lifetime))
 		e.writeLine("    If it is fine, the rollback doesn't wait for an outage to end. If it has the regression too, people decide.")
-		e.writeLine("    A rollback that is due, as for an exceeded max, doesn't wait for it.")
+		e.writeLine("    A rollback that is due doesn't wait for it.")
+	}
+	if r.ControlsBeforeRollback {
+		e.writeLine("    %s before an automatic rollback for errors or slowness that began later, one instance of that version starts as a control, if the executor can.", rules.Duration(control.LeadTime))
+		e.writeLine("    If it has the regression too, people decide. To switch that off, set control = false.")
 	}
 	if r.ExpectedDuration > 0 {
 		e.writeLine("    A rollback should take %s.", r.ExpectedDuration)

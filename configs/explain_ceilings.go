@@ -122,7 +122,11 @@ func temporaryPowerCeilings(p rules.Plan) (all []powerCeiling) {
 		all = append(all, powerCeiling{p.Calendars[name].MaxPowerWhileActive, "while calendar " + name + " is on"})
 	}
 	if p.UnattendedRollbackBudget != nil {
-		all = append(all, powerCeiling{rules.PowerAsk, fmt.Sprintf("once the rollback budget (%s) is spent", p.UnattendedRollbackBudget)})
+		spent := fmt.Sprintf("once the rollback budget (%s) is spent", p.UnattendedRollbackBudget)
+		if p.IsBudgetFuse {
+			spent += " on rollbacks that weren't seen to help"
+		}
+		all = append(all, powerCeiling{rules.PowerAsk, spent})
 	}
 	return append(all, powerCeiling{rules.PowerAsk, "while the evidence is weak"})
 }

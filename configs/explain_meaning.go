@@ -13,8 +13,11 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-// withoutGuards is what it means to skip those of harm and timing.
-const withoutGuards = "Bakewatch acts after the warm-up, however few users are affected"
+// These are what it means to skip the guards of harm, and those of time too.
+const (
+	withoutHarmGuards = "Bakewatch acts however few users are affected, but still waits for a cold start or a late outage to end"
+	withoutGuards     = "Bakewatch acts after the warm-up, however few users are affected"
+)
 
 // explainMeaning says what a rule's written keys decide, and what is left of its power.
 func (e *planExplainer) explainMeaning(p rules.Plan, s rules.RuleSpec) {
@@ -80,7 +83,11 @@ func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lin
 }
 
 func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
-	skip := func(condition string) string { return condition + ", " + withoutGuards + "." }
+	meaning := withoutHarmGuards
+	if s.HasOwnClock() || s.Kind == rules.KindAlerts || !s.RequiredImprovement.IsZero() || findLateWait(p) == 0 {
+		meaning = withoutGuards
+	}
+	skip := func(condition string) string { return condition + ", " + meaning + "." }
 	margin := s.RegressionMargin
 	switch {
 	case s.ReadsReports(), s.Kind == "security-scan", s.Kind == guard.KindBlackbox:
@@ -98,7 +105,7 @@ func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
 	case margin.Factor > 0 && margin.Factor < rules.DefaultRegressionMargin.Factor:
 		return []string{skip("With a worse_by that is stricter than the default")}
 	}
-	text := fmt.Sprintf("Bakewatch first looks for other causes. If the regression starts late, on-call is asked, and the automatic rollback waits %s. The version can pass if the regression ends.", rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait))
+	text := fmt.Sprintf("Bakewatch first looks for other causes. If the regression starts late, on-call is asked, and the automatic rollback waits %s. The version can pass if the regression ends.", findLateWait(p))
 	if s.Kind == "latency" {
 		text += fmt.Sprintf(" A slowdown of under %s passes, whatever its factor.", guard.FeltDelay)
 	}
@@ -111,6 +118,10 @@ func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
 		lines = append(lines, skip("Above max"))
 	}
 	return lines
+}
+
+func findLateWait(p rules.Plan) rules.Duration {
+	return rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).LateWait)
 }
 
 // powerLeft is about a proven breach that the deployment has caused. Its texts go on a sentence.

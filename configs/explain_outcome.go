@@ -119,7 +119,7 @@ func findOutcomeOfMax(p rules.Plan, s rules.RuleSpec, o limitOptions) outcome {
 	const windowsWithoutProof = 1.5 // as in package compare
 	stay := max(s.MaxFor, rules.Duration(windowsWithoutProof*float64(time.Duration(s.Window))))
 	result := outcome{
-		trigger: "once it is proven that " + above, spared: "cold starts and what is below " + o.Max.String(),
+		trigger: "once it is proven that " + above, spared: describeSparedByTime(p, s) + " and what is below " + o.Max.String(),
 		unproven: fmt.Sprintf("that lasts %s without proof", stay), doubt: "the old version was as bad or " + otherCause,
 	}
 	switch {
@@ -129,9 +129,17 @@ func findOutcomeOfMax(p rules.Plan, s rules.RuleSpec, o limitOptions) outcome {
 		result.spared += ", but tells the chat of a clear rise"
 	default:
 		result.trigger += ", or, also below that, once the version is proven " + describeComparison(p.SeriesSelection, s)
-		result.spared = "cold starts and smaller changes"
+		result.spared = describeSparedByTime(p, s) + " and smaller changes"
 	}
 	return result
+}
+
+func describeSparedByTime(p rules.Plan, s rules.RuleSpec) string {
+	wait := findLateWait(p)
+	if s.HasOwnClock() || wait == 0 {
+		return "cold starts that end within the warm-up"
+	}
+	return fmt.Sprintf("cold starts, late outages of under %s", wait)
 }
 
 // describeAboveMax returns a clause such as "over 2% of requests fail in 5m".

@@ -54,6 +54,8 @@ func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfi
 	dropSettledDaemonKeys(root)
 	withoutKeysOfTemplates(root).Decode(d)
 	d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.AllLanes = nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.PerLane), nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.AllLanes)
+	budget := root.Subtable("budget")
+	d.UnattendedRollbackBudgets.IsPerLaneFuse, d.UnattendedRollbackBudgets.IsAllLanesFuse = !budget.HasKey("lane"), !budget.HasKey("all")
 	d.loadSections(root, c)
 	presets, problems := loadBuiltinPresets(c)
 	maps.Copy(presets, loadPresetSections(root, c))

@@ -2,9 +2,11 @@ package configs
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -25,6 +27,19 @@ func (l *planLoader) checkControl(t strict.Table, r rules.RollbackSpec) {
 	if err := options.CheckControlOptions(); err != nil {
 		t.AddError("control", fmt.Sprintf("control: [executor.%s] can't start one: %s", r.ExecutorName, err), "")
 	}
+}
+
+// startsControlUnasked reports whether one starts just before a rollback. A plan with a clock of its own expects no further wait.
+func (l *planLoader) startsControlUnasked(t strict.Table, r rules.RollbackSpec) bool {
+	if t.HasKey("control") || l.daemonConfig == nil {
+		return false
+	}
+	p := &l.resolvedPlan
+	options, canStart := l.daemonConfig.Executors[r.ExecutorName].Options.(control.Options)
+	isReversible := r.IsDeploymentReversible != nil && *r.IsDeploymentReversible
+	hasOwnClock := p.WaitIfUnsure != nil || slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return permit.IsCompared(s) && s.HasOwnClock() })
+	isEnforced := slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return permit.IsCompared(s) && s.EnforcementMode == rules.ModeEnforce })
+	return canStart && options.CheckControlOptions() == nil && isReversible && isEnforced && !hasOwnClock && p.SeriesSelection.TellsVersionsApart()
 }
 
 // warnOfIdleControl names what the plan's own keys rule out.

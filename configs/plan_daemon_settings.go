@@ -11,7 +11,7 @@ import (
 // policies that may apply, groups that are named, and calendars that are named, limit power or freeze releases.
 func (d *DaemonConfig) copyDaemonSettingsToPlan(p *rules.Plan) {
 	if !p.HasOwnRollbackBudget {
-		p.UnattendedRollbackBudget = d.UnattendedRollbackBudgets.PerLane
+		p.UnattendedRollbackBudget, p.IsBudgetFuse = d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.IsPerLaneFuse
 	}
 	p.PowerLimitPolicies = d.policiesForPlan(*p)
 	p.PeopleByGroup, p.OnCallScheduleByGroup, p.PagingChannelsByGroup = nil, nil, nil

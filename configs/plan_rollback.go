@@ -35,6 +35,7 @@ func (l *planLoader) loadRollbacks() {
 		l.checkThen(t, file)
 		l.checkControl(t, file)
 		l.warnOfIdleControl(t, file)
+		file.ControlsBeforeRollback = l.startsControlUnasked(t, file)
 		l.checkGitFiles(t, file)
 		if file.ExecutorOptions["restore_configmaps"] == true && l.daemonConfig != nil && !l.mayHavePods() {
 			t.AddWarning("with", "restore_configmaps has no effect, because Bakewatch only copies the ConfigMaps of workloads that it follows", `add an [events.NAME] with use = "kubernetes"`)

@@ -44,6 +44,8 @@ type BreachAttribution struct {
 	Reasons []string `json:"why,omitempty"`
 	// BeganAt is when the metric got worse; zero: unknown.
 	BeganAt time.Time `json:"began,omitzero"`
+	// BeganLater means that the version's first requests were without the trouble.
+	BeganLater bool `json:"later,omitempty"`
 	// HasHealthyControl means that only the new version is affected, as a comparison in the same minutes
 	// shows. Then other services needn't be looked at.
 	HasHealthyControl bool `json:"control_fine,omitempty"`

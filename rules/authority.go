@@ -141,3 +141,10 @@ func (b *UnattendedRollbackBudget) UnmarshalText(text []byte) error {
 	*b = UnattendedRollbackBudget{MaxUnattendedRollbacks: n, Period: span}
 	return nil
 }
+
+// OverallBudget is that of all lanes together. The journal has it as it was when a rollback was charged or decided.
+type OverallBudget struct {
+	Limit *UnattendedRollbackBudget `json:"all,omitempty"` // nil: unlimited
+	// IsFuse means that no one has written it. Rollbacks that were seen to help don't count then.
+	IsFuse bool `json:"fuse,omitempty"`
+}

@@ -87,6 +87,8 @@ type Plan struct {
 	PowerLimitPolicies []PowerLimitPolicy `json:"policies,omitempty"`
 	// UnattendedRollbackBudget is for each lane; nil: no limit.
 	UnattendedRollbackBudget *UnattendedRollbackBudget `json:"budget,omitempty"`
+	// IsBudgetFuse means that no one has written that budget. Rollbacks that were seen to help don't count then.
+	IsBudgetFuse bool `json:"budget_is_fuse,omitempty"`
 	// HasOwnRollbackBudget means that the plan sets its budget, and not the daemon's file.
 	HasOwnRollbackBudget bool                 `json:"own_budget,omitempty"`
 	NotificationChannels NotificationChannels `json:"notify"`
@@ -184,7 +186,9 @@ type RollbackSpec struct {
 	ExecutorNameIfRollbackImpossible string               `json:"otherwise,omitempty" toml:"otherwise" doc:"The [executor.NAME] to offer if there is no way back."`
 	RunbookURL                       string               `json:"runbook,omitempty" toml:"runbook" doc:"Link for people."`
 
-	StartsControl bool `json:"control,omitempty" toml:"control" doc:"At the first sign of errors or slowness, start one instance of the target beside the version, compare the two, and stop it. For the executors exec and kubernetes."`
+	StartsControl bool `json:"control,omitempty" toml:"control" doc:"Whether one instance of the target starts beside a version in trouble, to compare the two. true: at the first sign of errors or slowness. false: never. Unset: two minutes before an automatic rollback. For the executors exec and kubernetes."`
+	// ControlsBeforeRollback is set if the plan doesn't write control, and leaves both the decision and its time to Bakewatch.
+	ControlsBeforeRollback bool `json:"control_before_rollback,omitempty" toml:"-"`
 
 	Then *GitStep `json:"then,omitempty" toml:"then" doc:"Reverts the change in Git too, after the rollback."`
 }

@@ -198,6 +198,7 @@ type RuleSettings struct {
 	SeriesSelection    SeriesSelection
 	BakeDuration       Duration
 	PlanFalseAlarmRate Probability // of all rules of the plan together; 0: the default
+	WaitIfUnsure       *Duration   // that of the plan
 	// PlanErrors and PlanRequests are the counters of the plan's error rate. Rules of KindWork get them, and error rates the latter.
 	PlanErrors, PlanRequests string
 }

@@ -109,7 +109,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 	}
 	w := &Watch{
 		Seq: e.Seq, OpenedAt: e.At, Deployment: *e.Deployment, Plan: e.Plan, IsRollbackDeployment: e.IsRollbackDeployment,
-		WasRolledBackBefore: slices.Contains(l.Ledger.QuarantinedVersions, e.Deployment.Version),
+		WasRolledBackBefore: l.Ledger.IsBlamed(e.Deployment.Version),
 		Ruling:              noRuling, wasDiscovered: e.DiscoveredVersion != "",
 	}
 	w.IsUnannounced, w.VersionLabels = e.DiscoveredVersion != "", l.Ledger.VersionLabels

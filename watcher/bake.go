@@ -141,7 +141,7 @@ func (l Lane) mayBreachStillBeRolledBack(in LaneInput) bool {
 // describeQuarantineEnd returns a sentence if the version was quarantined, which ends when it passes.
 func (l Lane) describeQuarantineEnd() string {
 	version := l.OpenWatch.Deployment.Version
-	if !slices.Contains(l.Ledger.QuarantinedVersions, version) {
+	if !l.Ledger.IsBlamed(version) {
 		return ""
 	}
 	return version + " is no longer quarantined."

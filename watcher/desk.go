@@ -102,6 +102,7 @@ type LaneView struct {
 	IsLiveVersionUnwatched   bool              `json:"unwatched,omitempty"`   // it had no plan, or a failed rollback left it unclear what is live
 	IsLiveVersionUnannounced bool              `json:"unannounced,omitempty"` // it was discovered
 	QuarantinedVersions      []string          `json:"quarantined,omitempty"`
+	ClearedVersions          []string          `json:"cleared,omitempty"` // rolled back, and their targets had the problem too
 	OpenWatch                *WatchView        `json:"watch,omitempty"`
 	PastWatches              []PastWatch       `json:"past,omitempty"`
 	PendingApprovals         []PendingApproval `json:"approvals,omitempty"`
@@ -156,6 +157,7 @@ type WatchView struct {
 	BreachedRuleName     string                  `json:"rule,omitempty"`
 	Reason               string                  `json:"reason,omitempty"` // full sentences
 	IsFalseAlarm         bool                    `json:"wrong,omitempty"`
+	IsCleared            bool                    `json:"cleared,omitempty"` // the rollback's target had the problem too
 	Evaluations          []rules.Evaluation      `json:"answers,omitempty"`
 	Ruling               *authority.Ruling       `json:"ruling,omitempty"`
 	RollbackDecision     *RollbackDecision       `json:"decision,omitempty"`

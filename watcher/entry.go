@@ -118,6 +118,7 @@ type Entry struct {
 
 	Recovery       serving.Result  `json:"recovery,omitempty"`      // verified: why it hasn't recovered; noted: why it hadn't
 	IsWorse        bool            `json:"worse,omitempty"`         // verified, noted: than before the rollback
+	IsCleared      bool            `json:"cleared,omitempty"`       // verified: the target has had the trouble too
 	Totals         *serving.Totals `json:"totals,omitempty"`        // decided, done, verified, closed, opened: of the watch so far; noted: of an ended one
 	TimesByHarm    bool            `json:"times_by_harm,omitempty"` // opened: its time degraded ends with the harm. Older watches keep their figure
 	Withheld       string          `json:"withheld,omitempty"`      // closed: the end of Text, if shadow mode has kept Bakewatch from acting
@@ -233,27 +234,25 @@ const (
 
 // RollbackBudgetCharge is one rollback that counts against the rollback budgets.
 type RollbackBudgetCharge struct {
-	Lane               rules.LaneID                `json:"lane"`
-	WatchSeq           uint64                      `json:"watch"`
-	DecisionMethod     string                      `json:"by"`                // as in RollbackDecision
-	ReleaseKey         string                      `json:"release,omitempty"` // see Watch.ReleaseKey
-	CommitKey          string                      `json:"commit,omitempty"`  // with a ReleaseKey; other images of that commit share it too
-	DeployedAt         time.Time                   `json:"deployed,omitzero"` // with a ReleaseKey
-	OverallBudgetLimit *OverallBudgetLimitSnapshot `json:"budget,omitempty"`
-}
-
-// OverallBudgetLimitSnapshot is the part of the rollback budgets that comes from the daemon's file, as it was
-// when a rollback was charged or decided.
-type OverallBudgetLimitSnapshot struct {
-	Limit *rules.UnattendedRollbackBudget `json:"all,omitempty"` // for all lanes together; nil: unlimited
+	Lane               rules.LaneID         `json:"lane"`
+	WatchSeq           uint64               `json:"watch"`
+	DecisionMethod     string               `json:"by"`                // as in RollbackDecision
+	ReleaseKey         string               `json:"release,omitempty"` // see Watch.ReleaseKey
+	CommitKey          string               `json:"commit,omitempty"`  // with a ReleaseKey; other images of that commit share it too
+	DeployedAt         time.Time            `json:"deployed,omitzero"` // with a ReleaseKey
+	OverallBudgetLimit *rules.OverallBudget `json:"budget,omitempty"`
+	// HasHelped makes this no charge, but the news that the service has recovered from the watch's rollback.
+	HasHelped bool `json:"helped,omitempty"`
 }
 
 // RollbackDecision says who decided to roll back.
 type RollbackDecision struct {
-	DecisionMethod     string                      `json:"by"`                   // one of the DecisionMethod constants
-	ChargedToWatchSeq  uint64                      `json:"charged_to,omitempty"` // another part of the release, which counts for both
-	Votes              []authority.Vote            `json:"votes,omitempty"`
-	OverallBudgetLimit *OverallBudgetLimitSnapshot `json:"budget,omitempty"`
+	DecisionMethod     string               `json:"by"`                   // one of the DecisionMethod constants
+	ChargedToWatchSeq  uint64               `json:"charged_to,omitempty"` // another part of the release, which counts for both
+	Votes              []authority.Vote     `json:"votes,omitempty"`
+	OverallBudgetLimit *rules.OverallBudget `json:"budget,omitempty"`
+	// BudgetText says which budget this rollback has used up, in sentences.
+	BudgetText string `json:"budget_text,omitempty"`
 }
 
 // IsByPeople reports whether people voted for the rollback or ordered it.

@@ -67,7 +67,7 @@ func newFollowUpNote(l Lane, in LaneInput) (Entry, bool) {
 	switch {
 	case matter == followup.Trouble && end != "":
 		e.NoteTopic, e.Text = NoteTopicTroubleOver, "The trouble has ended. "+end
-		if l.Ledger.isSuspect(last.Version) {
+		if l.Ledger.isSuspect(last.Version) && !last.IsCleared {
 			e.Recovery = last.Recovery.UnlessWorse(last.IsWorse)
 		}
 	case matter == followup.Traffic && harm != "":

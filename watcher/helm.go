@@ -11,7 +11,7 @@ import (
 // MayGoBackOnceMore reports whether Helm has brought a quarantined version back for the first time. Its values still
 // name that version, so any upgrade does that without anyone wanting it. After the second rollback, Bakewatch gives way.
 func (l Ledger) MayGoBackOnceMore(d rules.Deployment) bool {
-	return release.IsHelmID(d.Release) && slices.Contains(l.QuarantinedVersions, d.Version) && len(l.rollbacksSincePass(d.Version)) <= 1
+	return release.IsHelmID(d.Release) && l.IsBlamed(d.Version) && len(l.rollbacksSincePass(d.Version)) <= 1
 }
 
 // isReturnAfterFalseAlarm reports whether Helm has brought back a version whose quarantine a person lifted.

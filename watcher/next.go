@@ -107,6 +107,7 @@ var whatFollows = []transition{
 }
 
 var whatRulesSay = []transition{
+	newLastControlNote,
 	Lane.newBreachRulingEntry,
 	newHeldPageEntry,
 	Lane.newGraveHarmNote,
@@ -222,7 +223,7 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 	barred := w.barredVoters()
 	groups, fallbackReasons := in.OnCall.onCallOrPlanPeopleByGroup(*w.Plan, barred)
 	c := authority.RulingInput{
-		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: w.withLateTroubleLimited(evaluations), RollbackTarget: l.weighTarget(in.Serving), BarredVoters: barred, Now: in.Now, Release: in.Release,
+		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: w.withControlAwaited(w.withLateTroubleLimited(evaluations), in.Now), RollbackTarget: l.weighTarget(in.Serving), BarredVoters: barred, Now: in.Now, Release: in.Release,
 		OnCallPeopleByGroup: groups, OnCallFallbackReasons: fallbackReasons,
 		WasRolledBackBefore: w.WasRolledBackBefore && !l.Ledger.MayGoBackOnceMore(w.Deployment), WasQuarantineLifted: l.Ledger.isReturnAfterFalseAlarm(w.Deployment),
 		IsRollbackDeployment: w.IsRollbackDeployment, RollbacksDisarmedReason: in.ActiveSafetyGuards.DisarmedReason, ClockSkewReason: in.ActiveSafetyGuards.ClockSkewReason, BudgetSpentReason: w.budgetSpentReasonNowOrWhenAsked(in.ActiveSafetyGuards.BudgetSpentReason),

@@ -13,8 +13,8 @@ import (
 // WatchPreview is what a lane would do if a version were deployed now.
 type WatchPreview struct {
 	// LiveLabel is what the metrics call the live version. It is empty if the lane knows none.
-	LiveLabel     string
-	IsQuarantined bool
+	LiveLabel                string
+	IsQuarantined, IsCleared bool
 	// DoubtOfBlame has sentences if its rollback didn't help.
 	DoubtOfBlame string
 	IsGoingBack  bool // the version is where a rollback goes
@@ -52,10 +52,14 @@ func (p WatchPreview) TargetAmong(served []ServedVersion) authority.RollbackTarg
 // exactly as the deployment would.
 func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
+	blamed, cleared := l.Ledger.SplitQuarantine()
+	isThis := func(version string) bool { return l.Ledger.isVersionOf(d, version) }
+	isCleared := slices.ContainsFunc(cleared, isThis)
+	isGoingBackAgain := isCleared && l.OpenWatch != nil && l.OpenWatch.RollbackDecision != nil && isThis(l.OpenWatch.Deployment.Version)
 	p := WatchPreview{
 		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.expectedVersion()), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
 		DoubtOfBlame:  l.Ledger.describeDoubtOfBlame(d.Version),
-		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return l.Ledger.isVersionOf(d, bad) }),
+		IsQuarantined: slices.ContainsFunc(blamed, isThis) || isGoingBackAgain, IsCleared: isCleared,
 	}
 	if l.hasNameOfWayBack(d) {
 		p.HealthyBuild = l.findDifferentHealthyBuild(d)

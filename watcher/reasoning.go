@@ -24,7 +24,7 @@ func (v WatchView) WithEvaluations(latest []rules.Evaluation) WatchView {
 
 // withDoubtOfBlame lets the result of a rollback overrule what was thought before it.
 func (v WatchView) withDoubtOfBlame() WatchView {
-	if doubt := DescribeDoubtOfBlame(v.Recovery.UnlessWorse(v.IsWorse), v.Version); doubt != "" {
+	if doubt := v.DescribeDoubtOfBlame(); doubt != "" {
 		v.Reasoning = new(*cmp.Or(v.Reasoning, &rules.Reasoning{}))
 		v.Reasoning.Blame = doubt
 	}

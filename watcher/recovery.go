@@ -68,7 +68,8 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
 	found := in.Serving.Rollback
 	isHealthy := round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && found.Remains == "" && !in.Serving.HasJustCrashed && !w.lacksRequestsToVerify(round.Evaluations)
-	isClear := found.IsClear && !w.awaitsSync()
+	failsToo := l.mayClear() && w.doesTargetFailToo(in.Serving, round.Evaluations)
+	isClear := (found.IsClear || failsToo && breached != "") && !w.awaitsSync()
 	switch {
 	case live == w.Deployment.Version: // the next answers show whether the rollback was undone
 		return Entry{}, false
@@ -100,7 +101,9 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	default:
 		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
 	}
-	return w.markIfWorse(e, found), true
+	e = w.markIfWorse(e, found)
+	e.IsCleared = isClearing(e, failsToo || l.mayClear() && w.isTargetDownToo(e))
+	return e, true
 }
 
 // findEndOfWaitForRanges gives a query that couldn't tell yet the rounds that a recovery needs. It is long ago if there is none.
@@ -145,12 +148,11 @@ func (w *Watch) lacksRequestsToVerify(evaluations []rules.Evaluation) bool {
 // own rule finds about as much as before.
 func (w *Watch) compareWithBreach(found serving.Finding, evaluations []rules.Evaluation) serving.Result {
 	rule := w.Ruling.DecidingRuleName
-	isPartOfMore := w.RollbackResult.Leftovers.NeedPeople || w.RollbackResult.Leftovers.HasEdit || w.goesBackHealthy()
 	isOfSameTrouble := found.Rule == rule || slices.Contains(w.Ruling.BreachedRuleNames, found.Rule) || w.Ruling.PersonRollbackRequest != nil
 	switch {
 	case w.RollbackIntent.RunsFallbackInsteadOfRollback:
 		return ""
-	case isPartOfMore, found.IsTargetUnseen:
+	case w.isPartOfMore(), found.IsTargetUnseen:
 		return serving.Unhealthy
 	case found.Result != "" && isOfSameTrouble && evaluationOfRule(rule, evaluations).Verdict == rules.VerdictHealthy:
 		return serving.Better
@@ -167,17 +169,9 @@ func (w *Watch) compareWithBreach(found serving.Finding, evaluations []rules.Eva
 	return serving.Unchanged
 }
 
-// DescribeDoubtOfBlame returns sentences about a version whose rollback didn't help, and otherwise "".
-func DescribeDoubtOfBlame(result serving.Result, version string) string {
-	if result != serving.Unchanged {
-		return ""
-	}
-	return fmt.Sprintf("The rollback didn't help, so %s may not be the cause. The cause is elsewhere, or %[1]s changed something that both versions use.", version)
-}
-
-func (l Ledger) describeDoubtOfBlame(version string) string {
-	past, _ := l.lastWatchOf(version)
-	return DescribeDoubtOfBlame(past.Recovery.UnlessWorse(past.IsWorse), version)
+// isPartOfMore reports whether the rollback has left something of the release in place, or was for another service's sake.
+func (w *Watch) isPartOfMore() bool {
+	return w.RollbackResult.Leftovers.NeedPeople || w.RollbackResult.Leftovers.HasEdit || w.goesBackHealthy()
 }
 
 // IsStillServing reports whether the watch's rollback has missed a part of its version, which wasn't seen to go since.

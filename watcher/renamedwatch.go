@@ -25,7 +25,7 @@ func applyRenamingStep(l *Lane, e Entry) {
 	}
 	ledger := l.Ledger.withDeploymentCancelled(before)
 	w.IsRollbackDeployment = w.IsRollbackDeployment || ledger.isReturnByPeople(d)
-	w.WasRolledBackBefore = slices.Contains(ledger.QuarantinedVersions, d.Version)
+	w.WasRolledBackBefore = ledger.IsBlamed(d.Version)
 	ledger = ledger.withDeploymentApplied(d, history.Event).withoutMark(history.Unannounced, before.Version)
 	ledger.CompanionNames = withoutVersion(l.Ledger.CompanionNames, companionName(d))
 	w.Deployment, w.RollbackTarget, w.LabelInferredAt = d, ledger.rollbackTarget(d, *w.Plan), time.Time{}

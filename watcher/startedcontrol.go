@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/control/permit"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
@@ -21,7 +22,7 @@ import (
 // newControlStartNote is the intent: the loop starts nothing before the journal has it. If none may start, it says once why.
 func newControlStartNote(l Lane, in LaneInput) (Entry, bool) {
 	w, round := l.OpenWatch, in.EvaluationRound
-	if !l.inputHasUsableEvaluations(in) || round.RulesWantingControl == nil || l.Ledger.Control.IsOpen() || !w.Controls.AllowAnother() {
+	if !isControlWanted(l, in) || !permit.IsAskedFor(w.Plan, w.Deployment.Strategy) {
 		return Entry{}, false
 	}
 	ruling, obstacle := l.rulingInput(in, round.Evaluations), ""
@@ -32,6 +33,10 @@ func newControlStartNote(l Lane, in LaneInput) (Entry, bool) {
 		}
 	}
 	return Entry{Kind: EntryNoted, NoteTopic: controlduty.Barred, Text: "No control starts. " + obstacle}, w.ControlObstacle == ""
+}
+
+func isControlWanted(l Lane, in LaneInput) bool {
+	return l.inputHasUsableEvaluations(in) && in.EvaluationRound.RulesWantingControl != nil && !l.Ledger.Control.IsOpen() && l.OpenWatch.Controls.AllowAnother()
 }
 
 func newControlIntent(l Lane, rule string, now time.Time) Entry {
@@ -114,7 +119,8 @@ func applyControlNote(l *Lane, e Entry) {
 }
 
 func (w *Watch) mustTellOfControl(r authority.Ruling) bool {
-	return w.owesControlRuling && r.DecidingRuleName != ""
+	isLeftToPeople := w.Controls.Last().Result.DoubtsTarget() || !r.ExpectedAutoRollback.IsPossible || guard.IsHeldByControl(r.DecidingEvaluation())
+	return w.owesControlRuling && r.DecidingRuleName != "" && isLeftToPeople
 }
 
 // withDoubtOfControls leaves the rollback to people if its target has crashed, or has done worse.

@@ -159,6 +159,8 @@ func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 
 func (l Ledger) describeSuspicion(version string) string {
 	switch {
+	case slices.Contains(l.QuarantinedVersions, version) && l.isCleared(version):
+		return version + " was rolled back here, and hasn't served well since."
 	case slices.Contains(l.QuarantinedVersions, version):
 		return version + " is quarantined, because it was rolled back here."
 	case l.History().Has(history.Left, version):

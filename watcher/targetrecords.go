@@ -67,6 +67,9 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 		past.BreachedRuleName = "" // a rule in shadow mode
 		past.IsUnproven = !wouldPass(w, seen.Evaluations) || record.At.Sub(seen.LiveAt) < target.StartTime
 		ledger = ledger.withMark(history.Healthy, past.Version)
+		if l.Ledger.hasProvenItselfAgain(w, seen) {
+			ledger = ledger.withoutSuspicion(past.Version)
+		}
 	}
 	return ledger.withLastWatch(func(p *PastWatch) { *p = past }).withRecordOfWatch(past, &record)
 }

@@ -24,7 +24,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	view.LastAskedAt, view.RollbackStartedAt, view.FallbackExecutorName = w.LastAskedAt, w.RollbackIntendedAt, w.decidedFallback()
 	view.OwnSignsText = ownsigns.Summarize(w.OwnSigns)
 	view.CallersText = callers.Describe(w.Callers)
-	view.Controls, view.Change = w.Controls, w.Change
+	view.Controls, view.Change = w.Controls.WorthTelling(), w.Change
 	view.Acceptances = w.accepted.Of(w.Deployment)
 	view.EarlyPass, view.PassedEarlyAt = w.earlyPass, w.passedEarlyAt()
 	if w.RollbackDecision == nil {
@@ -42,7 +42,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	}
 	view.IsWorse = w.isWorse
 	if w.VerificationEntry != nil {
-		view.VerificationText, view.Recovery = w.VerificationEntry.Text, w.VerificationEntry.Recovery
+		view.VerificationText, view.Recovery, view.IsCleared = w.VerificationEntry.Text, w.VerificationEntry.Recovery, w.VerificationEntry.IsCleared
 	}
 	if q := w.Question; q != nil {
 		deadline, _ := q.CurrentLevelDeadline()
@@ -76,11 +76,11 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 	view := WatchView{
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
-		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery, IsWorse: p.IsWorse,
+		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery, IsWorse: p.IsWorse, IsCleared: p.IsCleared,
 		HasFailedInShadow: p.hasFailedInShadow(), PassedEarlyAt: p.PassedEarlyAt,
 	}
 	if p.LateControl != nil {
-		view.Controls = view.Controls.With(*p.LateControl)
+		view.Controls = view.Controls.With(*p.LateControl).WorthTelling()
 	}
 	return view
 }

@@ -158,6 +158,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 	}
 	if w.VerificationEntry != nil {
 		line.Recovery, line.WasSeenGone = w.VerificationEntry.Recovery, w.VerificationEntry.WasSeenGone
+		line.IsCleared = w.VerificationEntry.IsCleared && outcome == OutcomeRolledBack
 	}
 	if outcome == OutcomeBreachedButLeftLive && w.RollbackDecision == nil {
 		line.Lapsed = w.lapsed

@@ -9,8 +9,8 @@ clusterWide: false
 workloadLabels: {}
 # shadow only records, notify says what Bakewatch would do, enforce rolls back.
 mode: notify
-# Start one old pod when in doubt: see docs/kubernetes.md. It sets control in the default template's rollback, and rbac.control.
-control: false
+# One old pod starts just before an automatic rollback: see docs/kubernetes.md. true: at the first sign of trouble. false: never.
+control: null
 # Address of your Prometheus. Without it, only the state of pods is judged.
 prometheus: ""
 # Where links in messages and Events lead. The default fits kubectl port-forward, but no phone: see docs/kubernetes.md. Behind an Ingress, set it, or its host is refused.
@@ -66,7 +66,7 @@ rbac:
   nodes: true
   # Read the logs of pods, to name new errors. Also add [logs.NAME] to config: see docs/reference/logs.md.
   podLogs: false
-  # Create and delete Jobs and ReplicaSets, for a rollback that sets control = true.
+  # Create and delete Jobs and ReplicaSets, for a control. mode: enforce and control: true grant that too.
   control: false
   # For holds: where Argo CD's Applications, or Flux's Kustomizations, HelmReleases and sources are.
   gitopsNamespaces: []

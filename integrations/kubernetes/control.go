@@ -44,7 +44,7 @@ func (x *executor) CheckControl(ctx context.Context) error {
 func (x *executor) StartControl(ctx context.Context, o control.Order) error {
 	return classifyWriteError(x.controlOf(o).Start(ctx, oldpod.Start{
 		Lifetime:   o.Lifetime,
-		FindTarget: x.findTargetToStartNow,
+		FindTarget: func(ctx context.Context) (oldpod.Target, error) { return x.findTargetToStartNow(ctx, o) },
 		ListCauses: func(ctx context.Context, sets []workload.Revision, pods []unstructured.Unstructured) []stall.Cause {
 			return x.listStallCauses(ctx, workload.Workload{Kind: x.kind}, sets, pods)
 		},
@@ -60,11 +60,12 @@ func (x *executor) controlOf(o control.Order) oldpod.Control {
 	return oldpod.Control{Client: x.Client, Namespace: x.namespace, Deployment: x.name, Key: o.Key}
 }
 
-func (x *executor) findTargetToStartNow(ctx context.Context) (oldpod.Target, error) {
+func (x *executor) findTargetToStartNow(ctx context.Context, o control.Order) (oldpod.Target, error) {
 	s, err := x.readSituation(ctx)
 	if err != nil {
 		return oldpod.Target{}, err
 	}
+	s.IsUnasked = o.IsUnasked
 	target, err := x.findControlTarget(ctx, s)
 	if err == nil && !x.hasVersion(s.Deployment, s.Deployment.Template(), x.subject.FromVersion) {
 		err = fmt.Errorf("the %s no longer has %s", s.Deployment, x.subject.FromVersion)

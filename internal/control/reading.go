@@ -4,6 +4,8 @@ package control
 type Reading struct {
 	// IsWanted says that the rule has trouble which a control could settle.
 	IsWanted bool
+	// MayPrecedeRollback says that the version had started well, and that a control would be warm before a rollback is overdue.
+	MayPrecedeRollback bool
 	// Objection says why the target must not run, in sentences.
 	Objection string
 

@@ -10,6 +10,8 @@ const (
 	MaxPerWatch = 2
 	// TimeToAnswer leaves the time to stop it within its Lifetime.
 	TimeToAnswer = Lifetime - 2*time.Minute
+	// LeadTime is how long before an automatic rollback one starts unasked, and how much longer that waits for its answer.
+	LeadTime = 2 * time.Minute
 	// lastSamplesTime outlasts a scrape of each minute, and late samples.
 	lastSamplesTime = 2 * time.Minute
 )
@@ -24,6 +26,10 @@ type Run struct {
 	// EndedAt is the last instant that counts. It is stopped after that.
 	EndedAt   time.Time `json:"ended,omitzero"`
 	StoppedAt time.Time `json:"stopped,omitzero"`
+	// AwaitedUntil is set if no key has asked for it. The rollback that is due waits for its answer until then.
+	AwaitedUntil time.Time `json:"awaited_until,omitzero"`
+	// WasRefused says that nothing was started.
+	WasRefused bool `json:"refused,omitempty"`
 	// IsStuck says that people were paged, because it couldn't be stopped.
 	IsStuck bool `json:"stuck,omitempty"`
 
@@ -60,6 +66,12 @@ func (r Result) NeedsPeople() bool { return r == AsBad || r.DoubtsTarget() }
 
 // HasEnded reports whether it is stopped, or about to be.
 func (r Run) HasEnded() bool { return !r.EndedAt.IsZero() }
+
+// IsUnasked reports whether it starts only because a rollback is due.
+func (r Run) IsUnasked() bool { return !r.AwaitedUntil.IsZero() }
+
+// IsWorthTelling is false for one that no one has asked for, and that the executor can't or may not start.
+func (r Run) IsWorthTelling() bool { return !r.IsUnasked() || !r.WasRefused }
 
 // Counts reports whether the requests of an instant are compared.
 func (r Run) Counts(at time.Time) bool {
@@ -99,6 +111,11 @@ func (all Runs) With(run Run) Runs {
 		all = all[:len(all)-1]
 	}
 	return append(slices.Clip(all), run)
+}
+
+// WorthTelling returns those that people hear of.
+func (all Runs) WorthTelling() Runs {
+	return slices.DeleteFunc(slices.Clone(all), func(r Run) bool { return !r.IsWorthTelling() })
 }
 
 // IsRunning reports whether the last one may still answer.

@@ -36,6 +36,8 @@ type Order struct {
 	Key string `json:"key"`
 	// Lifetime is after how long it should end by itself, in case no daemon is left to stop it.
 	Lifetime time.Duration `json:"lifetime"`
+	// IsUnasked says that the plan doesn't write control = true. The executor then refuses whatever may rely on running alone.
+	IsUnasked bool `json:"unasked,omitempty"`
 }
 
 // The errors of StartControl that mean more than a failure.

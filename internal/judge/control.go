@@ -100,6 +100,7 @@ func (j judged) readControl(release course.Release) (shown course.Control, onset
 		}
 		isConfirmed = shown.Result == control.Fine && !c.CameWithVersion() // no control tells a fault from a cold start
 		j.Control.IsWanted = j.hasFirstSign() && weighed.CouldControlSettle() && r.Group.book.CanTellControl(release.Rollout)
+		j.Control.MayPrecedeRollback = !c.Course.BeganAtOnce && c.StartsQuickly()
 	}
 	if shown.Result == "" && len(release.Controls) > 0 {
 		shown = j.findSharedTrouble(release)

@@ -139,6 +139,7 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
 	addComparisons(c, e.Comparisons)
 	c.IsWritten = r.isWritten(f.Evaluation)
+	c.HasOwnClock = c.IsWritten && r.hasOwnClock
 	c.Quantile = r.latency.Quantile
 	if r.readsDurations && r.margin.Factor > rules.DefaultRegressionMargin.Factor && !isOverLimit(f.Evaluation) {
 		c.LeastSlowdown = r.margin.Factor
@@ -170,7 +171,7 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 // isWritten is true for all but the default rules, and for those if the plan has said how much is too much.
 func (r *Rule) isWritten(e rules.Evaluation) bool {
 	if !r.JudgesRequests() {
-		return r.isRaised || !r.margin.IsZero() || !rules.RuleSpec{Kind: r.Kind}.WatchesLife() && !r.IsSideRule()
+		return r.isRaised || !r.margin.IsZero() || rules.RuleSpec{Kind: r.Kind}.IsOwnMeasure()
 	}
 	return r.isRaised || r.hasStricterMargin(e) || isOverLimit(e)
 }

@@ -37,6 +37,8 @@ type Config struct {
 	BadUntil time.Time
 	// BreachedRules have led to the rollback; none: a person has.
 	BreachedRules []string
+	// HadStartedWell says that the version which they have rolled back had no trouble at its start.
+	HadStartedWell bool
 	// SkipsDays lets rules of the picture read less: tests only the last half hour, and plain limits no past.
 	SkipsDays bool
 	SkipsPast bool // all of it

@@ -28,7 +28,7 @@ func (g *Group) startExperiment(c Config, d rules.Deployment) {
 	}
 	g.experiment = serving.NewExperiment(serving.Rollback{
 		From: cmp.Or(d.PreviousRevision, d.PreviousVersion), Strategy: d.Strategy, BeganAt: c.RollbackBeganAt, EndedAt: d.OccurredAt,
-		Interval: g.source.Interval, Minute: c.release().Minute, Verify: time.Duration(rollback.VerifyTimeout),
+		Interval: g.source.Interval, Minute: c.release().Minute, Verify: time.Duration(rollback.VerifyTimeout), HadStartedWell: c.HadStartedWell,
 	})
 	for _, r := range g.Members {
 		r.terms.WasBystander = len(c.BreachedRules) > 0 && !slices.Contains(c.BreachedRules, r.Name)
@@ -99,6 +99,7 @@ func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 	var lead, ofOwnCounter *Group
 	var trials []*serving.Trial
 	var worst serving.Finding
+	var failingToo []string
 	for i, r := range p.Rules {
 		e := evaluations[i]
 		isBehind := e.MaxPower == rules.PowerNone && e.Verdict == rules.VerdictInconclusive
@@ -114,6 +115,9 @@ func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 			continue
 		}
 		trials = append(trials, r.trial)
+		if r.trial.DoesTargetFailToo() {
+			failingToo = append(failingToo, r.Name)
+		}
 		if e.Verdict == rules.VerdictBreached && !worst.IsClear && (worst.Rule == "" || r.trial.Finding.IsClear) {
 			worst = r.trial.Finding
 		}
@@ -127,6 +131,7 @@ func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 	now.MendedRoute = lead.book.FindMendedRoute
 	if lead.experiment != nil {
 		now.Rollback = cmp.Or(lead.experiment.FindRemains(trials), worst)
+		now.TargetFailsToo = failingToo
 		now.ProgressEndsAt = lead.experiment.FindEndOfProgress()
 		now.IsRolledAway = lead.experiment.IsBadVersionGone()
 		now.HasJustCrashed = lead.experiment.HasJustCrashed()

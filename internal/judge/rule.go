@@ -55,7 +55,8 @@ type Rule struct {
 	mayPage          bool          // for grave harm
 	warmUp           time.Duration // 0: earlier starts tell
 	isRaised         bool          // the plan sets its severity, or demands an improvement
-	margin           rules.Margin  // zero: the plan sets none
+	hasOwnClock      bool
+	margin           rules.Margin // zero: the plan sets none
 	accepted         ceiling.List
 	acceptedAt       time.Time // when its figures were last within that
 	wantsImprovement bool
@@ -139,6 +140,7 @@ func newRule(spec rules.RuleSpec) *Rule {
 		Kind: spec.Kind, origin: spec.Origin, placeholder: spec.ForeignPlaceholder, terms: terms,
 		wantsImprovement: !spec.RequiredImprovement.IsZero(),
 		isRaised:         spec.IsRaised || !spec.RequiredImprovement.IsZero(),
+		hasOwnClock:      spec.HasOwnClock(),
 		margin:           spec.RegressionMargin,
 		mayRollBack:      min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && !spec.WasDeniedRollbacks(),
 		mayPage:          spec.EnforcementMode != rules.ModeShadow && spec.Severity != rules.SeverityInfo,

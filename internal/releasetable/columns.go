@@ -32,7 +32,7 @@ type FailedRequests struct {
 
 // CountFailedRequests returns the figure of the release's own report. Those during a false alarm weren't its doing.
 func CountFailedRequests(r *report.Release) FailedRequests {
-	if !r.HadTrouble() || r.IsFalseAlarm || r.Totals == nil || r.Totals.Failed == nil {
+	if !r.HadTrouble() || r.IsFalseAlarm || r.IsCleared || r.Totals == nil || r.Totals.Failed == nil {
 		return FailedRequests{}
 	}
 	failed := r.Totals.Failed

@@ -7,7 +7,8 @@ type State string
 
 // The states.
 const (
-	RolledBack     State = "was rolled back" // by Bakewatch or by people
+	RolledBack     State = "was rolled back"              // by Bakewatch or by people
+	Cleared        State = "was rolled back, and cleared" // the target had the trouble too, but it hasn't passed
 	RollingBack    State = "is being rolled back"
 	RollbackNeeded State = "needed a rollback" // which failed, has no known result, or gave way to a fallback or a newer version
 	Troubled       State = "got into trouble"
@@ -20,7 +21,9 @@ const (
 )
 
 // WorstFirst has every state.
-var WorstFirst = []State{RolledBack, RollingBack, RollbackNeeded, Troubled, Unknown, FalseAlarm, NotPassed, Baking, Passed, Absent}
+var WorstFirst = []State{RolledBack, RollingBack, RollbackNeeded, Cleared, Troubled, Unknown, FalseAlarm, NotPassed, Baking, Passed, Absent}
 
 // IsRollback is true from the decision on: the version is no better if its rollback waits or fails.
-func (s State) IsRollback() bool { return s == RolledBack || s == RollingBack || s == RollbackNeeded }
+func (s State) IsRollback() bool {
+	return s == RolledBack || s == Cleared || s == RollingBack || s == RollbackNeeded
+}

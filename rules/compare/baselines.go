@@ -55,6 +55,7 @@ func (e *evidence) startJudge() {
 	c.SmallestRegressionShare = e.addRegressionMargin(c.History.UsualShare)
 	if e.Limit != nil {
 		c.Limit, c.HasLimit, e.shownNullShare = *e.Limit, true, *e.Limit
+		c.MustLimitLast = !e.Settings.ActsAtLimit()
 	}
 	if e.Rate != nil {
 		c.LargeRegressionRate = e.Rate.LargeRegressionRate

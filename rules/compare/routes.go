@@ -94,6 +94,7 @@ func (e *evidence) usualRequests() float64 {
 // Testify implements guard.Witness.
 func (e *judge) Testify(c *guard.Case) {
 	c.IsWritten = c.IsWritten || e.atPlanCutoff.breaksLimit()
+	c.HasOwnClock = c.IsWritten && e.Settings.HasOwnClock()
 	c.AtMax, c.Yardstick = e.atMax(), e.yardstickOfClaim()
 	c.Demand = e.demandOfSum()
 	c.Demand.Label = e.loneLabel

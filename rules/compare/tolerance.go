@@ -113,13 +113,16 @@ func (e *evidence) ownTolerance() eprocess.Tolerance {
 		t.Share, t.IgnoresTotalFailure = max(t.Share, h.Share), t.IgnoresTotalFailure || h.Share == 1
 	}
 	t.Elapsed, t.HasFineControl = e.versionAge(), e.hasFineControl
-	if e.learnsCutoff() {
-		t.IgnoresTotalFailure = true
-		if t.Share > 0 && e.AdditionalLearnedCutoff.isSet() {
-			t.Share = 1
-		}
+	t.IgnoresTotalFailure = t.IgnoresTotalFailure || e.learnsCutoff() || e.mayAllStartSlow()
+	if e.learnsCutoff() && t.Share > 0 && e.AdditionalLearnedCutoff.isSet() {
+		t.Share = 1
 	}
 	return t
+}
+
+// mayAllStartSlow is about the plan's own cutoff. A written warm_up holds even if the plan says when to act.
+func (c *Config) mayAllStartSlow() bool {
+	return c.measure() == picture.SlowRequests && (!c.Settings.ActsAtLimit() || c.Settings.WarmUpSource == rules.WarmUpFromPlan)
 }
 
 // toleranceOfLastStep is for the other tests of the rule. They can't leave out cold instances, and know only one day.

@@ -17,6 +17,8 @@ type JudgeConfig struct {
 	// Limit is the worst share that people allow.
 	Limit    float64
 	HasLimit bool
+	// MustLimitLast says that trouble above the Limit waits like any other, because the plan doesn't say when to act.
+	MustLimitLast bool
 	// FewerIsWorse says that the counted events are wanted. All baselines must agree with it.
 	FewerIsWorse bool
 	// CountsAllErrors says that the bad events are the failed requests of the whole version: no slow ones, and no single route.

@@ -24,10 +24,11 @@ func (t *testWithOnsets) describeRun() guard.Run {
 func (j *Judge) describeComparison(f Finding) guard.Run {
 	t := j.leadingTest(f)
 	r := t.describeRun()
-	r.IsUnconfirmed = f.HasNoUsableControl && !j.tolerance.HasFineControl
+	r.IsUnconfirmed = !j.tolerance.HasFineControl
 	hasLiveControl, mayBeWarmUpBesideControl := j.tolerance.HasFineControl, false
 	for i, c := range f.Controls {
-		if c.IsUsable {
+		if c.IsUsable && !c.mayBeVictim {
+			r.IsUnconfirmed = false
 			hasLiveControl = hasLiveControl || !j.config.isFromThePast(i)
 			mayBeWarmUpBesideControl = mayBeWarmUpBesideControl || !j.controlTests[i].hasOutlastedWarmUp()
 		}
@@ -37,6 +38,16 @@ func (j *Judge) describeComparison(f Finding) guard.Run {
 	}
 	if j.config.countsBadRequests() && !hasLiveControl {
 		r.Harm, r.IsLikeYesterday = j.describeHarm(t), t.isLikeYesterday(j.tolerance.Elapsed)
+	}
+	return r
+}
+
+// describeLimit returns the run of the limit's test. A limit says that the harm is enough, so it has no Harm to wait for.
+func (j *Judge) describeLimit(f Finding) guard.Run {
+	r := j.limitTest.describeRun()
+	if j.config.MustLimitLast {
+		compared := j.describeComparison(f)
+		r.IsUnconfirmed, r.IsLikeYesterday = compared.IsUnconfirmed, compared.IsLikeYesterday
 	}
 	return r
 }

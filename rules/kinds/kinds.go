@@ -64,7 +64,8 @@ func buildEachRule(plan rules.Plan, build func(rules.RuleSettings) (rules.Rule, 
 	var wrong []error
 	for _, spec := range plan.Rules {
 		settings := rules.RuleSettings{
-			RuleSpec: spec, EvaluationInterval: plan.EvaluationInterval, PrometheusName: plan.PrometheusName, SeriesSelection: plan.SeriesSelection, BakeDuration: plan.BakeDuration,
+			WaitIfUnsure: plan.WaitIfUnsure,
+			RuleSpec:     spec, EvaluationInterval: plan.EvaluationInterval, PrometheusName: plan.PrometheusName, SeriesSelection: plan.SeriesSelection, BakeDuration: plan.BakeDuration,
 			PlanFalseAlarmRate: plan.FalseAlarmRate,
 		}
 		if spec.Kind == rules.KindWork {

@@ -2,7 +2,6 @@ package audit
 
 import (
 	"slices"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -15,45 +14,33 @@ func (a *Auditor) checkBudget(w *watchState, e watcher.Entry) {
 		a.checkSharedCharge(e)
 		return
 	}
+	plan, journaled := w.openedEntry.Plan, e.RollbackDecision.OverallBudgetLimit
 	own := slices.IndexFunc(a.budgetCharges, func(s watcher.Entry) bool { return s.BudgetCharge.WatchSeq == w.openedEntry.Seq })
-	lane, all, journaled := w.openedEntry.Plan.UnattendedRollbackBudget, (*rules.UnattendedRollbackBudget)(nil), e.RollbackDecision.OverallBudgetLimit
 	if own >= 0 {
 		journaled = a.budgetCharges[own].BudgetCharge.OverallBudgetLimit // as it was when the rollback was charged
 	}
 	if journaled == nil {
 		a.UnknownBudgetDecisionCount++
-	} else {
-		all = journaled.Limit
+		journaled = &rules.OverallBudget{}
 	}
-	if own < 0 {
-		if lane != nil || all != nil {
-			a.addFinding(e, "It wasn't charged to the rollback budget.")
-		}
+	lane, all := plan.UnattendedRollbackBudget, journaled.Limit
+	switch {
+	case e.RollbackDecision.IsByPeople(), lane == nil && all == nil:
 		return
-	}
-	if e.RollbackDecision.IsByPeople() {
+	case own < 0:
+		a.addFinding(e, "It wasn't charged to the rollback budget.")
 		return
 	}
 	before := a.budgetCharges[:own]
-	here := func(s watcher.Entry) bool { return s.BudgetCharge.Lane == e.Lane }
-	anywhere := func(watcher.Entry) bool { return true }
-	if n := countChargesInBudgetPeriod(before, e.At, lane, here); lane != nil && n >= lane.MaxUnattendedRollbacks {
-		a.addFinding(e, "It exceeds the service's rollback budget (%s). Already used: %d.", lane, n)
-	}
-	if n := countChargesInBudgetPeriod(before, e.At, all, anywhere); all != nil && n >= all.MaxUnattendedRollbacks {
-		a.addFinding(e, "It exceeds the rollback budget of all services (%s). Already used: %d.", all, n)
-	}
-}
-
-// countChargesInBudgetPeriod counts the matching charges within the budget's period, or returns 0 without a budget.
-func countChargesInBudgetPeriod(charges []watcher.Entry, now time.Time, budget *rules.UnattendedRollbackBudget, matches func(watcher.Entry) bool) (n int) {
-	if budget == nil {
-		return 0
-	}
-	for _, s := range charges {
-		if matches(s) && s.At.After(now.Add(-time.Duration(budget.Period))) {
-			n++
+	if lane != nil {
+		isElsewhere := func(c watcher.RollbackBudgetCharge) bool { return c.Lane != e.Lane }
+		if n := len(slices.DeleteFunc(watcher.ListCountedCharges(before, *lane, plan.IsBudgetFuse, e.At), isElsewhere)); n >= lane.MaxUnattendedRollbacks {
+			a.addFinding(e, "It exceeds the service's rollback budget (%s). Already used: %d.", lane, n)
 		}
 	}
-	return n
+	if all != nil {
+		if n := len(watcher.ListCountedCharges(before, *all, journaled.IsFuse, e.At)); n >= all.MaxUnattendedRollbacks {
+			a.addFinding(e, "It exceeds the rollback budget of all services (%s). Already used: %d.", all, n)
+		}
+	}
 }

@@ -27,7 +27,7 @@ func (l *journalBuilder) appendEntry(e watcher.Entry) uint64 {
 }
 
 // addDecidedWatch adds a watch with a decided rollback in a new lane.
-func (l *journalBuilder) addDecidedWatch(by string, budget *watcher.OverallBudgetLimitSnapshot, charged bool) *journalBuilder {
+func (l *journalBuilder) addDecidedWatch(by string, budget *rules.OverallBudget, charged bool) *journalBuilder {
 	lane := rules.LaneID{Environment: "production", Service: fmt.Sprint("service-", len(l.entries))}
 	seq := l.appendEntry(watcher.Entry{
 		Kind: watcher.EntryWatchOpened, Lane: lane, Deployment: &rules.Deployment{Version: "2"},
@@ -45,8 +45,8 @@ func (l *journalBuilder) addDecidedWatch(by string, budget *watcher.OverallBudge
 }
 
 func TestBudgetOfAllLanesIsAudited(t *testing.T) {
-	atMost := func(n int, per time.Duration) *watcher.OverallBudgetLimitSnapshot {
-		return &watcher.OverallBudgetLimitSnapshot{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: n, Period: rules.Duration(per)}}
+	atMost := func(n int, per time.Duration) *rules.OverallBudget {
+		return &rules.OverallBudget{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: n, Period: rules.Duration(per)}}
 	}
 	for name, test := range map[string]struct {
 		play      func(*journalBuilder)
@@ -75,7 +75,7 @@ func TestBudgetOfAllLanesIsAudited(t *testing.T) {
 			l.addDecidedWatch(watcher.DecidedAutomatically, atMost(2, time.Hour), false)
 		}, "It wasn't charged to the rollback budget.", 0},
 		"no budget, not charged": {func(l *journalBuilder) {
-			l.addDecidedWatch(watcher.DecidedAutomatically, &watcher.OverallBudgetLimitSnapshot{}, false)
+			l.addDecidedWatch(watcher.DecidedAutomatically, &rules.OverallBudget{}, false)
 		}, "", 0},
 		"by an older version, which doesn't journal the budget": {func(l *journalBuilder) {
 			l.addDecidedWatch(watcher.DecidedAutomatically, nil, true).addDecidedWatch(watcher.DecidedAutomatically, nil, false)
@@ -103,7 +103,7 @@ func TestBudgetOfAllLanesIsAudited(t *testing.T) {
 
 func TestVotedRollbackMayExceedBudgetOfAllLanes(t *testing.T) {
 	l := &journalBuilder{now: startTime}
-	budget := &watcher.OverallBudgetLimitSnapshot{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: rules.Duration(time.Hour)}}
+	budget := &rules.OverallBudget{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: rules.Duration(time.Hour)}}
 	l.addDecidedWatch(watcher.DecidedAutomatically, budget, true).addDecidedWatch(watcher.DecidedByVotes, budget, true)
 	for _, f := range audit.CheckEntries(l.entries).Findings {
 		if strings.Contains(f.Description, "exceeds") {

@@ -133,7 +133,7 @@ var forgeries = []struct {
 	{auto, "wasn't charged", func(s *story) { s.spent.Kind = "" }},
 	{silence, "service's rollback budget", func(s *story) { s.early = charge(1, watchertest.CheckoutLaneID) }},
 	{auto, "budget of all services", func(s *story) {
-		s.early, s.spent.BudgetCharge.OverallBudgetLimit = charge(1, rules.LaneID{}), &watcher.OverallBudgetLimitSnapshot{Limit: s.opened.Plan.UnattendedRollbackBudget}
+		s.early, s.spent.BudgetCharge.OverallBudgetLimit = charge(1, rules.LaneID{}), &rules.OverallBudget{Limit: s.opened.Plan.UnattendedRollbackBudget}
 	}},
 	{auto, "as approved", func(s *story) { s.prepared.Candidate.Approvals[0].Votes[0].Person = "ana" }},
 	{auto, "overrides", func(s *story) { s.prepared.Candidate.Override.Votes = nil }},

@@ -109,8 +109,8 @@ func TestOverallRollbackBudgetIsSharedByLanesAndReplicas(t *testing.T) {
 	for name, replicas := range map[string][]string{"one replica": nil, "two replicas": {"b"}} {
 		t.Run(name, func(t *testing.T) {
 			runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}}, plan: watchertest.NewPlan(withAutoRollbackElseVoting), modifyConfigOfEveryReplica: func(c *loop.Config) {
-				c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget {
-					return &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: rules.Duration(time.Hour)}
+				c.CurrentOverallBudgetLimit = func() rules.OverallBudget {
+					return rules.OverallBudget{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: rules.Duration(time.Hour)}}
 				}
 			}}, func(s *ownerHarness) {
 				services := []string{"checkout", "payment", "search"}

@@ -51,7 +51,7 @@ type Config struct {
 	OnCallPeopleForPlan func(rules.Plan) watcher.OnCallPeople
 	// CurrentOverallBudgetLimit returns how many rollbacks without votes all lanes may do together; nil:
 	// unlimited.
-	CurrentOverallBudgetLimit func() *rules.UnattendedRollbackBudget
+	CurrentOverallBudgetLimit func() rules.OverallBudget
 	// CurrentArmingPermissions returns who may arm rollbacks; nil: every identified person.
 	CurrentArmingPermissions func() authority.ArmingPermissions
 	// CurrentPeopleDirectory identifies people; nil: names from local connections are trusted.
@@ -96,7 +96,7 @@ func (c *Config) checkAndApplyDefaults() error {
 		c.OnCallPeopleForPlan = func(rules.Plan) watcher.OnCallPeople { return watcher.OnCallPeople{} }
 	}
 	if c.CurrentOverallBudgetLimit == nil {
-		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget { return nil }
+		c.CurrentOverallBudgetLimit = func() rules.OverallBudget { return rules.OverallBudget{} }
 	}
 	if c.DiscoveryInterval == 0 {
 		c.DiscoveryInterval = time.Minute

@@ -102,6 +102,9 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 				continue // rules again, now with the spent budget
 			}
 		}
+		if e.ServiceRecovered && !e.IsCleared {
+			o.budget.Credit(ctx, h.Lane)
+		}
 		if err = o.appendAndApplyEntryOrReloadLane(ctx, h, e); err != nil {
 			o.recordFailedAppend(h, e, err)
 			return err

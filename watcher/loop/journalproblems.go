@@ -51,7 +51,7 @@ func (h *laneState) appendJournalProblems(problems []JournalProblem) []JournalPr
 func (o *Owner) publishJournalProblems(problems []JournalProblem) {
 	if e := o.lastDamagedCharge; e.Seq != 0 {
 		// No deployment repairs the budget's lane, so the problem ends when the charge no longer counts.
-		if limit := o.CurrentOverallBudgetLimit(); limit != nil && o.Now().Sub(e.At) < time.Duration(limit.Period) {
+		if limit := o.CurrentOverallBudgetLimit().Limit; limit != nil && o.Now().Sub(e.At) < time.Duration(limit.Period) {
 			reason := fmt.Sprintf("Journal entry %d (%s) is damaged.", e.Seq, e.Kind)
 			m := messages.BuildDamageMessageWithoutService("the rollback budget", reason, "It counts as one rollback against the budget of all services, but against no plan's budget.")
 			problems = append(problems, JournalProblem{watcher.BudgetJournalLaneID, reason, m})

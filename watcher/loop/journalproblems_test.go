@@ -87,8 +87,8 @@ func TestKeepVoteCountsAlthoughJournalWasDownUntilAfterDeadline(t *testing.T) {
 
 func TestDamagedChargeIsReportedWhileItCounts(t *testing.T) {
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, modifyConfigOfEveryReplica: func(c *loop.Config) {
-		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget {
-			return &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: watchertest.Minutes(1)}
+		c.CurrentOverallBudgetLimit = func() rules.OverallBudget {
+			return rules.OverallBudget{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: watchertest.Minutes(1)}}
 		}
 	}}, func(s *ownerHarness) {
 		s.journal.AppendIfLaneUnchanged(s.t.Context(), watcher.Entry{Lane: watcher.BudgetJournalLaneID, Kind: watcher.EntryBudgetCharged, At: time.Now()})

@@ -88,8 +88,8 @@ func (s *store) run(t *testing.T, play func()) {
 	s.ownerHarness = &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.PlanForDeployment = s.planOf
 		c.RollbackRunner = actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return s, true }}
-		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget {
-			return &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: watchertest.Minutes(15)}
+		c.CurrentOverallBudgetLimit = func() rules.OverallBudget {
+			return rules.OverallBudget{Limit: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: watchertest.Minutes(15)}}
 		}
 		c.ActiveSafetyGuardsForService = func(service string) (guards watcher.ActiveSafetyGuards) {
 			s.Lock()

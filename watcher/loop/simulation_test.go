@@ -105,7 +105,7 @@ func (d *randomActionSimulation) runRandomActions(t *testing.T) {
 			defer d.Unlock()
 			return d.safetyGuards
 		}
-		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget { return all }
+		c.CurrentOverallBudgetLimit = func() rules.OverallBudget { return rules.OverallBudget{Limit: all} }
 	}}
 	runHarnessTest(t, d.ownerHarness, func(*ownerHarness) {
 		d.badVersions = nil

@@ -65,7 +65,7 @@ func offerAcceptance(m *actions.Message, e messageContext) {
 	if w == nil || !isAboutFinding(m, e) || !MayBeMeant(w.Ruling, w.Plan) {
 		return
 	}
-	if w.VerificationEntry != nil && w.VerificationEntry.Recovery == serving.Unchanged {
+	if w.VerificationEntry != nil && (w.VerificationEntry.Recovery == serving.Unchanged || w.VerificationEntry.IsCleared) {
 		return
 	}
 	offer, command := DescribeAcceptance(w.Ruling), "bakewatch answer "+w.ID()+" accept"

@@ -5,7 +5,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/control"
-	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
@@ -25,6 +24,8 @@ func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Messag
 	m.Title = formatTitleWithDeployment(&m, ": %s", headline)
 	addEssentialLines(&m, rest...)
 	switch {
+	case !e.Control.IsWorthTelling():
+		return m, nil
 	case e.NoteTopic == controlduty.Serves, e.NoteTopic == controlduty.Ends:
 		m.Rank = paging.Progress
 		return m, chatAudienceOnly
@@ -40,27 +41,26 @@ func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Messag
 	return m, pageAndChatAudiences
 }
 
-const controlHint = "With control = true in the plan's rollback, Bakewatch would start one old instance and compare, instead of waiting."
-
-// mentionControl is for a page about a breach: one runs, none may, or one would shorten the wait.
+// mentionControl is for a page about a breach: one runs, or none may.
 func mentionControl(w *watcher.Watch) string {
 	switch {
+	case w.Controls.IsRunning() && !w.Ruling.BreachAttribution().BeganLater: // the version may have broken both
+		return w.Controls.Last().String() + " Its result isn't final yet."
 	case w.Controls.IsRunning():
 		return w.Controls.Last().String() + " Its result isn't final yet. If it is fine, a rollback can come sooner. If it is as bad, none comes by itself."
 	case w.Ruling.ExpectedAutoRollback.IsPossible && w.ControlObstacle != "": // or the page gives the same reason for the rollback
 		return w.ControlObstacle
-	case waitsForLackOfControl(w):
-		return controlHint
 	}
 	return ""
 }
 
-func waitsForLackOfControl(w *watcher.Watch) bool {
-	isOpen := len(w.Plan.Rollbacks) > 0 && w.Deployment.FeatureFlag == "" && !permit.IsAskedFor(w.Plan, w.Deployment.Strategy)
-	return isOpen && slices.ContainsFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool {
-		spec, _ := w.Plan.FindRule(e.RuleName)
-		return permit.IsCompared(spec) && w.Ruling.ExpectedAutoRollback.IsPossible && !guard.EndOfLateWait(e).IsZero()
-	})
+// leadWithOutage puts what a control has shown before the symptom.
+func leadWithOutage(w *watcher.Watch, symptom string) string {
+	deciding := w.Ruling.DecidingEvaluation()
+	if w.Controls.Last().Result != control.AsBad || !guard.IsHeldByControl(deciding) || guard.HasEnded(deciding.Reasoning) {
+		return symptom
+	}
+	return "This is probably an outage, because " + w.Controls.Last().Version + " has it too. " + symptom
 }
 
 // describeFineControl says what the last control has shown, and why that is no rollback yet. It is "" unless it was fine.

@@ -30,6 +30,8 @@ func DescribeEntry(e watcher.Entry) string {
 		return "Asking " + e.Reminder.EscalatedToGroup + " too."
 	case e.Reminder != nil:
 		return "Reminded the voters."
+	case e.BudgetCharge != nil && e.BudgetCharge.HasHelped:
+		return fmt.Sprintf("The rollback of %s has helped, so no default budget counts it.", e.BudgetCharge.Lane)
 	case e.BudgetCharge != nil:
 		return fmt.Sprintf("The rollback of %s counts against the rollback budget.", e.BudgetCharge.Lane)
 	case e.RollbackDecision != nil:

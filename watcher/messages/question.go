@@ -61,6 +61,8 @@ func formatQuestionTitle(m *actions.Message, e messageContext) string {
 	symptom := describeSymptom(w, w.JournaledEvaluationsToShow())
 	if isUnseen(e) {
 		symptom = "Earlier: " + phrase.WithoutEarlier(symptom)
+	} else {
+		symptom = leadWithOutage(w, symptom)
 	}
 	switch fallback, target := w.Ruling.FallbackExecutorName, w.Ruling.RollbackTarget.Version+describe.Company(w.Ruling.Release); {
 	case isUnseen(e) && w.Question.IsVetoCountdown:

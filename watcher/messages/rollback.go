@@ -29,6 +29,9 @@ func renderRollbackDecision(m *actions.Message, e messageContext) []actions.Audi
 	addPageLines(m, DescribeWhoDecidedRollback(*e.RollbackDecision)...)
 	addPageLines(m, "Next, Bakewatch checks that the service recovers. It notifies you if you need to act.")
 	addPageLines(m, "To follow it: bakewatch show "+m.Watch)
+	if usedUp := e.RollbackDecision.BudgetText; usedUp != "" {
+		addChatLines(m, usedUp+" Meanwhile, further rollbacks need approval.")
+	}
 	if isBystander(e.watchAfter) {
 		m.Level = actions.LevelWarning
 		return chatAudienceOnly
@@ -118,6 +121,9 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		if isHealthyPart(e.watchAfter) {
 			m.Title = state + " is healthy on " + m.Target
 		}
+		if e.IsCleared {
+			m.Lines = append(m.Lines, explainResult(m, e)...)
+		}
 		return chatAndStakeholderAudiences
 	}
 	m.Level, m.Title = actions.LevelUrgent, state+" hasn't recovered"
@@ -153,8 +159,11 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		addPageLines(m, explainWorsening(m, e.Lane, next)...)
 		addPageLines(m, "Evidence: bakewatch explain "+m.Watch)
 	} else {
+		if e.IsCleared {
+			m.Title += ": " + m.Target + " has the problem too"
+		}
 		if !hasEditLeft(result) || e.Recovery == serving.Partial {
-			addPageLines(m, explainResult(m, e.Recovery)...)
+			addPageLines(m, explainResult(m, e)...)
 		}
 		addPageLines(m, next+" Evidence: bakewatch explain "+m.Watch)
 	}
@@ -173,14 +182,18 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 }
 
 // explainResult says what follows from a rollback after which the service hasn't recovered.
-func explainResult(m *actions.Message, result serving.Result) []string {
-	switch result {
+func explainResult(m *actions.Message, e messageContext) []string {
+	doubt := e.watchAfter.ToView(e.Lane).DescribeDoubtOfBlame()
+	if e.IsCleared {
+		return []string{doubt, describeClearing(m.Version)}
+	}
+	switch e.Recovery {
 	case serving.Partial:
 		return []string{fmt.Sprintf("Replace what is left, or try again: bakewatch rollback %s --from %s --to %s --reason …", m.Watch, m.Version, m.Target)}
 	case serving.Better:
 		return []string{"It is better than before the rollback, but not healthy. So " + m.Version + " may be only a part of the cause."}
 	case serving.Unchanged:
-		return []string{watcher.DescribeDoubtOfBlame(result, m.Version), describeHowToClear(m)}
+		return []string{doubt, describeHowToClear(m)}
 	case "":
 		return nil
 	default:
@@ -198,6 +211,10 @@ func explainWorsening(m *actions.Message, lane rules.LaneID, next string) []stri
 		joinSentences(next, "Bakewatch never returns by itself."),
 		fmt.Sprintf("To return to %s, announce it, and deploy it with your own tool: %s --retry", m.Version, watcher.AnnounceCommand(lane, m.Version)),
 	}
+}
+
+func describeClearing(version string) string {
+	return "You can deploy " + version + " here again. Until it has passed, it counts as rolled back in other environments."
 }
 
 func describeHowToClear(m *actions.Message) string {

@@ -42,7 +42,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 		addChatLines(m, explainWaiting(*r), fmt.Sprintf("If rule %q were enforced, Bakewatch would %s.", phrase.Rule(w.Plan, r.DecidingRuleName), actionTextByPower[powerIfEnforced(e)]))
 		return chatAudienceOnly
 	}
-	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": %s. %s", symptom, describeCourse(w, e.At))
+	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": %s. %s", leadWithOutage(w, symptom), describeCourse(w, e.At))
 	if isLeftToTool(r) {
 		addPageLines(m, attention.DescribeForecast(w.Ruling.ExpectedAutoRollback, e.At))
 	}

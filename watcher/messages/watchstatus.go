@@ -283,6 +283,9 @@ func (s WatchStatus) DescribeOutcome() (ending, next string) {
 		with := strings.NewReplacer("rolled back", "rolled back to "+target, "the rollback", "the rollback to "+target, "the right version", target)
 		text.headline, text.next = with.Replace(text.headline), with.Replace(text.next)
 	}
+	if s.IsCleared && !s.IsFalseAlarm {
+		text.headline, text.next = strings.TrimSuffix(text.headline, ".")+", and is cleared.", describeClearing(s.Version)
+	}
 	return text.headline, text.next
 }
 

@@ -76,11 +76,13 @@ func (r release) checkQuarantine() finding {
 	case version == "":
 		return newUnknown("The request names no version.")
 	case r.Preview.IsQuarantined && r.Preview.DoubtOfBlame != "":
-		return newNotMet("%s was rolled back here. %s If it has damaged no data, clear it with bakewatch false-alarm.", version, r.Preview.DoubtOfBlame)
+		return newNotMet("%s was rolled back here. %s If it has damaged no data, lift its quarantine with bakewatch false-alarm.", version, r.Preview.DoubtOfBlame)
 	case r.Preview.IsQuarantined:
 		return newNotMet("%s was rolled back here. Release a fix as a new version, or report a false alarm with bakewatch false-alarm.", version)
 	case r.Preview.SuspendedReason != "":
 		return newUnknown("%s", r.Preview.SuspendedReason)
+	case r.Preview.IsCleared:
+		return newMet("%s was rolled back here, and then cleared, because the older version had the problem too. It hasn't passed yet.", version)
 	default:
 		return newMet("%s isn't quarantined.", version)
 	}

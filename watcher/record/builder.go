@@ -114,7 +114,7 @@ func (l *laneHistory) applyWatchOpenedEntry(e watcher.Entry) {
 func newWatchOpening(e watcher.Entry) *watchOpening {
 	return &watchOpening{
 		deployment: e.Deployment, plan: e.Plan, isRollbackDeployment: e.IsRollbackDeployment,
-		wasRolledBackBefore: e.Ledger != nil && slices.Contains(e.Ledger.QuarantinedVersions, e.Deployment.Version) && !e.Ledger.MayGoBackOnceMore(*e.Deployment),
+		wasRolledBackBefore: e.Ledger != nil && e.Ledger.IsBlamed(e.Deployment.Version) && !e.Ledger.MayGoBackOnceMore(*e.Deployment),
 	}
 }
 

@@ -163,11 +163,12 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	case e.Kind == watcher.EntryRollbackVerification && e.Recovery == "" && r.doCountersShowEnd(e.Evaluations):
 		r.endBreach()
 	case e.Recovery.UnlessWorse(e.IsWorse) == serving.Unchanged:
-		r.IsBlameInDoubt = true
+		r.IsBlameInDoubt = !e.IsCleared
 	case w.Seq != r.WatchSeq && w.RollbackDecision == nil: // it was reopened in vain, so its outcome stands
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
 		r.Phase, r.Outcome = watcher.PhaseClosed, cmp.Or(e.Outcome, watcher.OutcomeSuperseded)
 	}
+	r.IsCleared = r.IsCleared || e.IsCleared
 	r.correctDegradedTime()
 }
 

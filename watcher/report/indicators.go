@@ -63,14 +63,14 @@ func computeSuccess(releases []*Release, period time.Duration) []Figure {
 		computeDegradedTime(judged),
 		computeErrorBudget(releases, max(period, rules.ErrorBudgetPeriod)),
 		newFigure("Without fixes", "No rollback and no fix followed. A later fix counts if its event has the label fixes=VERSION.", needsResult).
-			withShare(ended, func(r *Release) bool { return r.Remedy == "" || r.IsFalseAlarm }, "releases", "with a result"),
+			withShare(ended, func(r *Release) bool { return r.Remedy == "" || r.isExcused() }, "releases", "with a result"),
 		computeGoalShare(ended, "Adoption", kindAdoption),
 		computeGoalShare(ended, "Feedback", kindFeedback),
 	}
 }
 
 func computeResponse(releases []*Release) []Figure {
-	breached := filterReleases(releases, func(r *Release) bool { return !r.DetectedAt.IsZero() && !r.IsFalseAlarm })
+	breached := filterReleases(releases, func(r *Release) bool { return !r.DetectedAt.IsZero() && !r.isExcused() })
 	confirm := newFigure("Time to confirm", "From the decision until the service is confirmed healthy.", "No service was confirmed healthy after a failure.")
 	confirm.Key = "time_to_recover" // programs read it
 	return []Figure{
@@ -139,5 +139,5 @@ func computeGoalShare(releases []*Release, name, kind string) Figure {
 	}
 	measured := filterReleases(releases, func(r *Release) bool { return has(r, rules.VerdictHealthy) || has(r, rules.VerdictBreached) })
 	return newFigure(name, "Releases that met their "+kind+" rules.", fmt.Sprintf("That takes a verdict of a rule with kind = %q.", kind)).
-		withShare(measured, func(r *Release) bool { return !has(r, rules.VerdictBreached) || r.IsFalseAlarm }, "releases", "measured")
+		withShare(measured, func(r *Release) bool { return !has(r, rules.VerdictBreached) || r.isExcused() }, "releases", "measured")
 }

@@ -29,6 +29,8 @@ type Release struct {
 	IsFalseAlarm bool                 `json:"wrong,omitempty"`
 	// IsBlameInDoubt means that its rollback didn't help.
 	IsBlameInDoubt bool `json:"blame_in_doubt,omitempty"`
+	// IsCleared means that the target had the problem too. That is no failure of the release.
+	IsCleared bool `json:"cleared,omitempty"`
 	// IsWorse means that the service was worse off after its rollback than before.
 	IsWorse bool `json:"worse,omitempty"`
 	// WasMissed means that no rule found a problem, and people rolled it back after its watch had ended.
@@ -154,10 +156,13 @@ type Measurement struct {
 	Text     string        `json:"text"`
 }
 
+// isExcused reports whether people, or its own rollback, have shown that it wasn't the cause.
+func (r *Release) isExcused() bool { return r.IsFalseAlarm || r.IsCleared }
+
 // HasFailed reports whether the release needed a remedy, or was left live with a breach that people didn't accept.
 func (r *Release) HasFailed() bool {
 	wasLeftLive := r.Outcome == watcher.OutcomeBreachedButLeftLive && r.breachedRule != ""
-	return !r.IsFalseAlarm && (r.Remedy != "" || wasLeftLive || r.hasFailedInShadow())
+	return !r.isExcused() && (r.Remedy != "" || wasLeftLive || r.hasFailedInShadow())
 }
 
 // hasFailedInShadow relies on rules on trial beside enforced ones not counting as a breach.
@@ -203,7 +208,7 @@ func (r *Release) timeToRestore() (time.Duration, bool) {
 }
 
 func (r *Release) timeInTrouble(from, to time.Time) (time.Duration, bool) {
-	if r.IsFalseAlarm || from.IsZero() || to.IsZero() {
+	if r.isExcused() || from.IsZero() || to.IsZero() {
 		return 0, false
 	}
 	return max(0, to.Sub(from)), true // the times may be from different clocks

@@ -37,6 +37,8 @@ func (r *Release) State() State {
 	switch {
 	case r.IsFalseAlarm:
 		return State{"False alarm", "was flagged by mistake"}
+	case r.IsCleared:
+		return State{"Cleared", "was rolled back, and cleared, because the older version had the problem too"}
 	case r.IsWorse:
 		return State{"Worse after rollback", "was rolled back, and that made things worse"}
 	case r.IsBlameInDoubt:
@@ -130,7 +132,7 @@ func (r *Release) ComputeCost() []Figure { return append(r.computeTimes(), r.com
 func (r *Release) computeTimes() []Figure {
 	only := []*Release{r}
 	figures := []Figure{computeDegradedTime(filterReleases(only, (*Release).isDisruptionKnown)), computeErrorBudget(only, rules.ErrorBudgetPeriod)}
-	if r.HadTrouble() && !r.IsFalseAlarm {
+	if r.HadTrouble() && !r.isExcused() {
 		figures = append(figures, computeResponse(only)...)
 	}
 	for i, f := range figures {

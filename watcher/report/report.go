@@ -75,7 +75,8 @@ func (h *History) BuildReport(scope Scope) Report {
 	r.addCountNote("Rollbacks by people, repeated watches and cancelled rollouts don't count as deployments", len(r.Releases)-len(changes))
 	r.addCountNote("Switched feature flags count as releases, but not as deployments", len(changes)-len(deployments))
 	r.addCountNote("Releases that people rolled back after a watch without a breach count as failures that Bakewatch missed", len(filterReleases(changes, func(r *Release) bool { return r.WasMissed })))
-	r.addCountNote("Releases whose rollback didn't help may not be the cause, but count as failures until bakewatch false-alarm clears them", len(filterReleases(changes, func(r *Release) bool { return r.IsBlameInDoubt && !r.IsFalseAlarm })))
+	r.addCountNote("Releases whose rollback didn't help may not be the cause, but count as failures until bakewatch false-alarm is run", len(filterReleases(changes, func(r *Release) bool { return r.IsBlameInDoubt && !r.IsFalseAlarm })))
+	r.addCountNote("Releases that were cleared, because the older version had their problem too, don't count as failures", len(filterReleases(changes, func(r *Release) bool { return r.IsCleared && !r.IsFalseAlarm })))
 	r.addCountNote("False alarms don't count as failures", len(filterReleases(changes, func(r *Release) bool { return r.IsFalseAlarm })))
 	if others := slices.DeleteFunc(slices.Clone(r.Environments), func(e string) bool { return e == r.Environment }); len(others) > 0 {
 		if len(others) > 5 {

@@ -29,7 +29,7 @@ type Config struct {
 	Sampler    rules.Sampler
 	BuildRules func(rules.Plan) ([]rules.Rule, error)
 
-	OverallBudget *rules.UnattendedRollbackBudget // nil: unlimited
+	OverallBudget rules.OverallBudget
 	// LooksLater makes it look at live versions again, as the daemon does.
 	LooksLater bool
 	// FollowsUp lets it go on reading after a rollback, and after a watch with too little traffic.
@@ -99,7 +99,7 @@ func (s *Simulation) startLoop(ctx context.Context) (err error) {
 		PlansInEnvironment: func(environment string) []rules.Plan {
 			return slices.DeleteFunc(slices.Clone(c.Plans), func(p rules.Plan) bool { return !p.CoversEnvironment(environment) })
 		},
-		CurrentOverallBudgetLimit: func() *rules.UnattendedRollbackBudget { return c.OverallBudget },
+		CurrentOverallBudgetLimit: func() rules.OverallBudget { return c.OverallBudget },
 	})
 	return err
 }

@@ -99,7 +99,7 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
 {{- if dig "group" "oncall" "schedule" "" $own }}{{ $_ = unset $c.group "oncall" }}{{ end }}
 {{- $c = mustMergeOverwrite $c $own }}
 {{- range $c.template.default.rollback }}
-  {{- if and $v.control (eq (toString .use) "cluster") (not (hasKey . "control")) }}{{ $_ = set . "control" true }}{{ end }}
+  {{- if and (kindIs "bool" $v.control) (eq (toString .use) "cluster") (not (hasKey . "control")) }}{{ $_ = set . "control" $v.control }}{{ end }}
 {{- end }}
 {{- range $name, $_ := $v.teamPlans }}
   {{- $folder := print "../team-" $name }}

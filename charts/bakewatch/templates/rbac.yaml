@@ -17,7 +17,8 @@ metadata:
 {{- $places := dict "workloads" (.Values.clusterWide | ternary (list "") .Values.namespaces) "gitops" .Values.rbac.gitopsNamespaces }}
 {{- if (.Values.helm).rollback }}{{ $_ := set $places "helm" $places.workloads }}{{ end }}
 {{- if .Values.rbac.podLogs }}{{ $_ := set $places "logs" $places.workloads }}{{ end }}
-{{- if or .Values.control .Values.rbac.control }}{{ $_ := set $places "control" $places.workloads }}{{ end }}
+{{- $startsUnasked := and (eq .Values.mode "enforce") (not (kindIs "bool" .Values.control)) }}
+{{- if or .Values.control $startsUnasked .Values.rbac.control }}{{ $_ := set $places "control" $places.workloads }}{{ end }}
 {{- if .Values.rbac.nodes }}{{ $_ := set $places "nodes" (list "") }}{{ end }}
 {{- if .Values.nats.url }}{{ $_ := set $places "active-pod" (list .Release.Namespace) }}{{ end }}
 {{- range $role, $rules := .Files.Get "files/rights.yaml" | fromYaml }}

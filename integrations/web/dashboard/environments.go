@@ -18,7 +18,7 @@ var statesByStanding = map[versionstate.State]state{
 	versionstate.RolledBack: {"back", "Rolled back"}, versionstate.RollingBack: stateRollingBack, versionstate.RollbackNeeded: {"no", "Needed a rollback"},
 	versionstate.Troubled: {"worse", "Degraded"}, versionstate.Unknown: {"lost", "Can’t tell"}, versionstate.FalseAlarm: {"kept", "False alarm"},
 	versionstate.NotPassed: {"undecided", "No pass"}, versionstate.Baking: {"rolling", "Being watched"}, versionstate.Passed: {"passed", "Passed"},
-	versionstate.Absent: {"quiet", "Not watched"},
+	versionstate.Cleared: {"back", "Cleared"}, versionstate.Absent: {"quiet", "Not watched"},
 }
 
 // versionRow says where a version stands. It groups environments by state, so that ten of them fit on a phone.

@@ -95,7 +95,7 @@ func (w *shownWatch) describeEnd() headline {
 	case w.Outcome == watcher.OutcomePassed: // perhaps despite a breach
 		why = joinSentences(why, joinSentences(w.ExplainPowerLimits()...))
 	}
-	result := watcher.DescribeDoubtOfBlame(w.Recovery, w.Version)
+	result := w.DescribeDoubtOfBlame()
 	if w.IsWorse {
 		result = serving.WorseText
 	}

@@ -53,7 +53,7 @@ func (d *Dashboard) findProblemLeftByLastWatch(lane watcher.LaneView, now time.T
 	case last.Outcome == watcher.OutcomeBreachedButLeftLive:
 		p.Support = w.NextStep()
 	case release.Outcome == watcher.OutcomeRolledBack && release.Remedy == report.RemedyRollback && release.RecoveredAt.IsZero() && !last.IsFollowedUp:
-		p.Support, p.NeedsPerson = joinSentences("Bakewatch didn’t see it recover. Check the service.", watcher.DescribeDoubtOfBlame(last.Recovery.UnlessWorse(last.IsWorse), last.Version)), true
+		p.Support, p.NeedsPerson = joinSentences("Bakewatch didn’t see it recover. Check the service.", w.DescribeDoubtOfBlame()), true
 	default:
 		return p, false
 	}

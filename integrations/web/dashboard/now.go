@@ -155,6 +155,8 @@ func (e endedWatch) Why() string {
 	switch release := e.history.FindRelease(e.WatchSeq); {
 	case e.IsFalseAlarm:
 		return "It was a false alarm."
+	case e.IsCleared:
+		return e.Shown().DescribeDoubtOfBlame()
 	case release.HadTrouble():
 		return joinSentences(phrase.Symptom(release.DescribeProblem()), release.DescribeResponse(), release.KeptBy)
 	case e.Outcome == watcher.OutcomePassed:

@@ -16,6 +16,12 @@ func IsAskedFor(plan *rules.Plan, strategy rules.DeploymentStrategy) bool {
 	return rollback.StartsControl
 }
 
+// MayStart reports whether such a deployment can get one at all: by that key, or just before an automatic rollback.
+func MayStart(plan *rules.Plan, strategy rules.DeploymentStrategy) bool {
+	rollback, _ := plan.RollbackForStrategy(strategy)
+	return rollback.StartsControl || rollback.ControlsBeforeRollback
+}
+
 // IsCompared reports whether a control can answer for the rule.
 func IsCompared(rule rules.RuleSpec) bool { return rule.Kind == "error-rate" || rule.Kind == "latency" }
 

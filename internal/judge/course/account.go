@@ -58,8 +58,10 @@ type Claim struct {
 	IsMild bool
 	// IsUnproven is that of its Breach.
 	IsUnproven bool
-	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, and when to act.
+	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, but not whose fault.
 	IsWritten bool
+	// HasOwnClock says that the plan also says when to act, as with `for`.
+	HasOwnClock bool
 }
 
 // Course is how the trouble went over time.
@@ -83,12 +85,14 @@ type Course struct {
 	FirstAt time.Time
 	// FirstStart is how long it lasted the first time, if that began with the first work and has ended.
 	FirstStart time.Duration
-	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
-	Latest, Earlier, First picture.Level
-	// Opening is the version's first two minutes, or its first half. Middle and Last are the later thirds of all its time.
-	Middle, Last, Opening picture.Level
-	FadingBy              picture.Measure
-	FadesTo               float64
+	// BeganAtOnce says that it has been there from the version's first request.
+	BeganAtOnce bool
+	// Life goes through all of the version's time, and Lately through its last minutes. They are by FadingBy, whose usual mean is FadesTo.
+	Life, Lately Line
+	// Latest is the trouble's last minute, and Earlier the few before that. Opening is the version's first two minutes, or its first half.
+	Latest, Earlier, Opening picture.Level
+	FadingBy                 picture.Measure
+	FadesTo                  float64
 }
 
 // Start is about a version that may only need more time.
@@ -164,6 +168,8 @@ type Old struct {
 	IsMixedIn bool
 	// IsAlone says that no instance has the version yet.
 	IsAlone bool
+	// FailedFirst says that they had the trouble before the version's first request.
+	FailedFirst bool
 	// IsAffected is the word of a rule that has looked by itself. It counts where no Level can tell.
 	IsAffected bool
 }

@@ -121,10 +121,15 @@ func (v *view) firstOnset(c Course, earlier []episode) time.Time {
 	return v.periods[begin].from
 }
 
+// StartsQuickly reports whether no start is known to have had the claim's trouble for longer than any process may.
+func (c *Account) StartsQuickly() bool {
+	return max(c.WarmUp.Usual, c.Course.FirstStart) <= controlStartMinutes*c.Release.Minute
+}
+
 // usualStart goes by the version's own start too, unless its trouble hides that.
 func (v *view) usualStart(c *Account) time.Duration {
 	known := max(controlStartMinutes*v.minute, c.WarmUp.Usual, c.Course.FirstStart)
-	if c.CameWithVersion() {
+	if c.Course.BeganAtOnce {
 		return max(known, c.WarmUp.Allowed)
 	}
 	return known

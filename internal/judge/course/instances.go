@@ -86,6 +86,7 @@ func (v *view) describeOld(c *Account) {
 		return
 	}
 	c.Old.IsServing = v.periods.last(v.minute).sum(old).requests() > 0
+	c.Old.FailedFirst = v.sufferedBeforeFirstRequest(old, fresh)
 	beside := v.trouble
 	hasServedBefore := v.periods[:v.begin].served(fresh).span() >= v.minute/2
 	if hasServedBefore { // old instances may have ended just before the onset, within its period
@@ -110,6 +111,15 @@ func (v *view) describeOld(c *Account) {
 	if beside.span() < v.minute/2 && c.CameWithVersion() && c.Scale().Suffers(c.Old.Level) {
 		c.Old.Level = picture.Level{}
 	}
+}
+
+// sufferedBeforeFirstRequest leaves out the last step, whose scrapes may have come after that request.
+func (v *view) sufferedBeforeFirstRequest(old, fresh place) bool {
+	first := slices.IndexFunc(v.periods, func(p *period) bool { return fresh(p).requests() > 0 })
+	if first <= 1 {
+		return false
+	}
+	return v.scale.Suffers(v.measure(v.periods[:first-1].last(v.minute / 2).sum(old)))
 }
 
 // mayOnlySeemFine is true for a standby, which answers only probes, and for old instances that the trouble touched as they left.

@@ -14,6 +14,10 @@ const (
 
 	// defaultWaitMinutes outlast most failovers, and are Kubernetes' own deadline for a rollout.
 	defaultWaitMinutes = 10
+	// quickLateMinutes outlast three of four outages in recorded request rates. Hardly any more end within ten.
+	quickLateMinutes = 5
+	// fadeWaitMinutes leave half of the default bake to judge in.
+	fadeWaitMinutes = 15
 )
 
 // Release is the deployment that a claim is about.
@@ -28,9 +32,9 @@ type Release struct {
 	FollowsLastingHarm bool
 	// Controls are those that Bakewatch has started.
 	Controls control.Runs
-	// Wait is the plan's wait_if_unsure.
-	Wait time.Duration
-	Pace pace.Pace
+	// Wait is for a start, LateWait for trouble that began late, and FadeWait for trouble that falls. wait_if_unsure sets all three.
+	Wait, LateWait, FadeWait time.Duration
+	Pace                     pace.Pace
 	// Minute is shorter in a bake of less than five, and all the guards' times with it.
 	Minute time.Duration
 }
@@ -41,9 +45,14 @@ func ReleaseOf(plan *rules.Plan, d rules.Deployment) Release {
 	if plan.BakeDuration > 0 {
 		r.Minute = min(time.Minute, time.Duration(plan.BakeDuration)/shortBakeMinutes)
 	}
-	r.Wait, r.Pace = defaultWaitMinutes*r.Minute, plan.Pace
+	r.Pace = plan.Pace
+	r.Wait, r.LateWait, r.FadeWait = defaultWaitMinutes*r.Minute, defaultWaitMinutes*r.Minute, fadeWaitMinutes*r.Minute
+	if plan.Pace == pace.Quick {
+		r.LateWait = quickLateMinutes * r.Minute
+	}
 	if plan.WaitIfUnsure != nil {
-		r.Wait = time.Duration(*plan.WaitIfUnsure)
+		written := time.Duration(*plan.WaitIfUnsure)
+		r.Wait, r.LateWait, r.FadeWait = written, written, written
 	}
 	return r
 }

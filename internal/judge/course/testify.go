@@ -125,6 +125,7 @@ func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c Course
 		first = earlier
 	}
 	c.FirstAt = v.periods[first.begin].from
+	c.BeganAtOnce = v.periods[:first.begin].served(v.ofNew()).span() < v.minute/2
 	for _, earlier := range before {
 		if v.periods[:earlier.begin].served(v.ofNew()).span() <= v.minute {
 			c.FirstStart = v.periods[earlier.begin:earlier.end].span()
@@ -182,11 +183,10 @@ func (v *view) addFading(c *Course) {
 		c.FadingBy, c.FadesTo = picture.MeanDuration, usual.Mean()
 	}
 	c.Latest, c.Earlier = by(latest.sum(of)), by(earlier.sum(of))
-	c.First = by(since.first(since.span() / 3).sum(of))
 	life := v.periods.served(of)
-	last := life.last(life.span() / 3)
 	c.Opening = by(life.first(min(nowMinutes*v.minute, life.span()/2)).sum(of))
-	c.Middle, c.Last = by(life[:len(life)-len(last)].last(life.span()/3).sum(of)), by(last.sum(of))
+	fit := func(ps periods) Line { return Series{c.FadingBy, c.FadesTo, v.minute, ps.points(by, of)}.FitLine() }
+	c.Life, c.Lately = fit(life), fit(life.last(searchMinutes*v.minute))
 }
 
 // describeStart takes it for a start if a proxy has reached no backend since the deployment.

@@ -62,7 +62,7 @@ func (l *Limit) lowerPower(e *rules.Evaluation) {
 
 // attribute names the cause of the least limit of a place or, without one, this deployment.
 func (r Result) attribute() rules.BreachAttribution {
-	a := rules.BreachAttribution{BeganAt: r.of.Since}
+	a := rules.BreachAttribution{BeganAt: r.of.Since, BeganLater: r.of.Course.IsClear && !r.of.Course.BeganAtOnce}
 	var least *Limit
 	for _, l := range r.Limits {
 		if l.asks != ofPlace {

@@ -11,7 +11,7 @@ import (
 
 // controlSuffers finds trouble that a rollback would keep, by an old instance that Bakewatch has started.
 func controlSuffers(c *Case) *Limit {
-	if !c.Control.Result.NeedsPeople() || c.Control.MayBeCold {
+	if !c.isHeldByControl() || c.Control.MayBeCold {
 		return nil
 	}
 	if c.Control.IsOutdated || !c.Course.EndedAt.IsZero() {
@@ -23,9 +23,13 @@ func controlSuffers(c *Case) *Limit {
 	return limit(Ask, "%s The release may have broken something shared.", DescribeControl(c.Control, c.Counter))
 }
 
+func (c *Case) isHeldByControl() bool {
+	return c.Control.Result.DoubtsTarget() || c.Control.Result == control.AsBad && !c.mayHaveBrokenBoth()
+}
+
 // controlMayBeCold waits until that instance has had its usual start.
 func controlMayBeCold(c *Case) *Limit {
-	if !c.Control.MayBeCold {
+	if !c.isHeldByControl() || !c.Control.MayBeCold {
 		return nil
 	}
 	l := limit(Ask, "%s The control may still be warming up.", DescribeControl(c.Control, c.Counter))

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/phrase"
@@ -42,7 +43,7 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	}
 	isOnlyByTiming := !r.of.CameWithVersion() && !r.of.AreOldFine()
 	isDoubtedByRule := e.MaxPowerReason != "" && e.AutoRollbackExpectedAt.IsZero() && !r.of.AreOldFine()
-	isInDoubt := isDoubtedByRule || ofVersion != nil || ofUsers != nil && isOnlyByTiming
+	isInDoubt := isDoubtedByRule || r.of.doOldSuffer() || ofVersion != nil || ofUsers != nil && isOnlyByTiming
 	why.Blame = blame.String()
 	if isInDoubt && blame.Cause == rules.CauseThisDeployment {
 		why.Blame = strings.TrimSpace(MayBeCause + " " + strings.Join(blame.Reasons, " "))
@@ -142,6 +143,9 @@ func (c *Case) listSignsOfBlame() (signs []string) {
 	} else if !c.CameWithVersion() && c.brokeOneAfterAnother() {
 		signs = append(signs, "The instances broke one after another.")
 	}
+	if c.doOldSuffer() {
+		signs = append(signs, fmt.Sprintf("%s has had it too since then, so the release may break something that both use.", cmp.Or(c.Old.Name, "The old version")))
+	}
 	if c.Incident.IsOpen() {
 		signs = append(signs, "The release before it had this regression too.")
 	}
@@ -149,6 +153,12 @@ func (c *Case) listSignsOfBlame() (signs []string) {
 		signs = append(signs, fmt.Sprintf("It has come back %d times.", c.Course.Returns))
 	}
 	return signs
+}
+
+// doOldSuffer is for trouble that no guard excuses by them.
+func (c *Case) doOldSuffer() bool {
+	isShared := c.Scale().Suffers(c.Old.Level) && !c.AreOldFine() || c.Control.Result == control.AsBad
+	return isShared && c.mayHaveBrokenBoth() && !c.followsBadVersion()
 }
 
 // describe returns a clause, such as "30% of requests fail (90 of 300)".

@@ -94,7 +94,20 @@ func (c *Case) isSharedBy(n Neighbor) bool {
 	hasLikeSize := c.isAsLarge(n) || c.hasSpreadFrom(n)
 	isOtherFace := c.losesAnswersLike(n.Measure) && !c.mayHaveBroken(n)
 	hasLikeSymptom := c.hasSymptom(n.Measure) || isOtherFace
-	return hasLikeSymptom && c.hasLikeOnset(n) && hasLikeSize
+	isInOrder := !c.failsFromFirstRequest() || c.beganNoEarlierThan(n)
+	return hasLikeSymptom && c.hasLikeOnset(n) && isInOrder && hasLikeSize
+}
+
+// beganNoEarlierThan reports whether the other service failed first, or in the same scrape.
+func (c *Case) beganNoEarlierThan(n Neighbor) bool {
+	return c.beganAfter(n.Since, -c.minutes(sameMomentMinutes)-n.Blur, c.minutes(hiddenMinutes))
+}
+
+func (c *Case) failsFromFirstRequest() bool {
+	if c.HasCourse() {
+		return c.Course.BeganAtOnce
+	}
+	return !c.hadServed()
 }
 
 // hasSpreadFrom reports whether a run of failures met another service first, and then a version that had done well.
@@ -194,7 +207,10 @@ func (c *Case) outlasts(from, to time.Time) bool {
 
 func (n Neighbor) rise() float64 { return n.Level.Mean() - n.Usual }
 
-func (c *Case) isAsLarge(n Neighbor) bool {
+func (c *Case) isAsLarge(n Neighbor) bool { return c.isAsLargeBy(n, alikeElsewhere) }
+
+// isAsLargeBy reports whether the other service has this part of the claim's trouble.
+func (c *Case) isAsLargeBy(n Neighbor, part float64) bool {
 	switch {
 	case n.Level.Count <= 0:
 		return true
@@ -203,13 +219,13 @@ func (c *Case) isAsLarge(n Neighbor) bool {
 	case n.Measure == picture.SlowRequests && n.Edge < alikeElsewhere*c.Edge:
 		return false
 	case n.Measure != picture.MeanDuration:
-		return n.rise() >= alikeElsewhere*c.share()
+		return n.rise() >= part*c.share()
 	case !c.Measure.IsOfDurations() || c.Now.Count <= 0:
 		return n.rise() >= n.Usual
 	case n.Tie.IsDependency:
 		return n.rise() >= alikeInCalls*c.addedSeconds()
 	}
-	return n.rise() >= alikeElsewhere*c.addedSeconds()
+	return n.rise() >= part*c.addedSeconds()
 }
 
 func (c *Case) isNearlyAsLarge(n Neighbor) bool {

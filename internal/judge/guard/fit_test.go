@@ -34,13 +34,12 @@ func TestWhoCanExcuse(t *testing.T) {
 		count int
 		want  rules.BreachCause
 	}{
-		"one stranger":                         {Neighbor{}, 1, ours},
+		"one stranger":                         {Neighbor{}, 1, shared},
 		"two strangers":                        {Neighbor{}, 2, shared},
-		"one that was deployed earlier":        {Neighbor{IsWatched: true}, 1, shared},
-		"two that are going back":              {Neighbor{IsWatched: true, IsGoingBack: true}, 2, ours},
+		"two that are going back":              {Neighbor{IsGoingBack: true}, 2, ours},
 		"callers":                              {Neighbor{Tie: Tie{IsCaller: true}}, 9, ours},
-		"a few bad releases":                   {Neighbor{IsWatched: true, HasBadRelease: true}, 3, ours},
-		"too many for bad releases":            {Neighbor{IsWatched: true, HasBadRelease: true}, 4, shared},
+		"a few bad releases":                   {Neighbor{HasBadRelease: true}, 3, ours},
+		"too many for bad releases":            {Neighbor{HasBadRelease: true}, 4, shared},
 		"the same bad release":                 {Neighbor{Tie: Tie{IsOfSameRelease: true}, HasBadRelease: true}, 9, ours},
 		"a dependency with a bad release":      {Neighbor{Tie: Tie{IsDependency: true}, HasBadRelease: true}, 1, rules.CauseDependency},
 		"a dependency in the same bad release": {Neighbor{Tie: Tie{IsDependency: true, IsOfSameRelease: true}, HasBadRelease: true}, 1, ours},
@@ -64,11 +63,41 @@ func TestOutageThatMetAnotherServiceFirstMayHitThisOneFarHarder(t *testing.T) {
 		"the other has a few errors": {10 * time.Minute, time.Minute, 0.03, ours},
 		"the version is young":       {3 * time.Minute, time.Minute, 0.12, ours},
 	} {
-		c := newCaseWithNeighbors(Neighbor{IsWatched: true}, 1)
+		c := newCaseWithNeighbors(Neighbor{}, 1)
 		c.Release.DeployedAt = c.Since.Add(-row.ownAge)
 		other := &c.Neighbors[0]
 		other.Since = c.Since.Add(-row.lead)
 		other.Level.Sum = row.failing * other.Level.Count
+		if got := Weigh(c).attribute(); got.Cause != row.want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+func TestNeighborsCountByOrderAndSize(t *testing.T) {
+	t.Parallel()
+	const ours, shared = rules.CauseThisDeployment, rules.CauseUnknown
+	for name, row := range map[string]struct {
+		count       int
+		beganAtOnce bool
+		lead        time.Duration
+		part        float64
+		want        rules.BreachCause
+	}{
+		"one failed in the same scrape":          {1, false, 0, 0.3, shared},
+		"one failed later":                       {1, false, -time.Minute, 1, ours},
+		"two failed later":                       {2, false, -time.Minute, 1, shared},
+		"one failed before the first request":    {1, true, time.Minute, 0.3, shared},
+		"one failed alike with the first one":    {1, true, 0, 1, shared},
+		"one failed less with the first request": {1, true, 0, 0.3, ours},
+		"many failed after the first request":    {9, true, -time.Minute, 1, ours},
+	} {
+		c := newCaseWithNeighbors(Neighbor{}, row.count)
+		c.Course.FirstAt, c.Course.BeganAtOnce = c.Since, row.beganAtOnce
+		for i := range c.Neighbors {
+			n := &c.Neighbors[i]
+			n.Since, n.Level.Sum = c.Since.Add(-row.lead), row.part*n.Level.Sum
+		}
 		if got := Weigh(c).attribute(); got.Cause != row.want {
 			t.Errorf("%s: %s", name, got)
 		}
@@ -91,7 +120,7 @@ func TestTroubleElsewhereThatDoesNotFitChangesNothing(t *testing.T) {
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 14))
 		minutes := func(least int) time.Duration { return time.Duration(least+r.IntN(50)) * time.Minute }
-		c := newCaseWithNeighbors(Neighbor{IsWatched: true}, 1+r.IntN(20))
+		c := newCaseWithNeighbors(Neighbor{}, 1+r.IntN(20))
 		for i := range c.Neighbors {
 			n := &c.Neighbors[i]
 			n.Tie.IsDependency = r.IntN(2) == 0

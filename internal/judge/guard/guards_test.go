@@ -158,14 +158,14 @@ var situations = map[string]situation{
 	}},
 	"cold caches": {"fading", Ask, everyMeasure, func(c *Case, fits bool) {
 		c.Course.FadingBy, c.Course.FadesTo = c.Measure, c.Usual
-		c.Course.First, c.Course.Earlier, c.Course.Latest = withRise(c, 3), withRise(c, pick(fits, 2.0, 1)), c.Now
+		c.Course.Life = course.Line{Start: c.Now.Mean(), Fall: pick(fits, 0.06, 0.04) * c.Now.Mean()}
 	}},
 	"two minutes of refusals": {"brief", Ask, []picture.Measure{picture.Rejections}, func(c *Case, fits bool) {
 		c.Course.Clean, c.Since = time.Minute, c.At.Add(-pick(fits, 2*time.Minute, 3*time.Minute))
 	}},
 	"clean minutes": {"late", Ask, everyMeasure, func(c *Case, fits bool) { c.Course.Clean = pick(fits, 5*time.Minute, 4*time.Minute) }},
 	"the wait after clean minutes": {"late", Ask, everyMeasure, func(c *Case, fits bool) {
-		c.Course.Clean, c.Release.Wait = time.Hour, pick(fits, c.Release.Wait, 0)
+		c.Course.Clean, c.Release.LateWait = time.Hour, pick(fits, c.Release.LateWait, 0)
 	}},
 	"a blip":      {"ended", Ask, everyMeasure, func(c *Case, fits bool) { c.Course.EndedAt, c.Course.Returns = c.At, pick(fits, 1, 2) }},
 	"an eviction": {"undecided", Ask, everyMeasure, func(c *Case, fits bool) { c.Course.MayBeEvicted = fits }},

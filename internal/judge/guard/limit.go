@@ -65,8 +65,7 @@ func weighBy(list []Guard, c *Case) Result {
 // findOwnLimits returns those that still hold, by the names of their guards.
 func (c *Case) findOwnLimits(list []Guard) (limits []Limit) {
 	for _, g := range list {
-		isAnswered := c.IsWritten && g.topic.asks.isAnsweredByPlan()
-		if g.limit == nil || isAnswered {
+		if g.limit == nil || c.isAnsweredByPlan(g.topic.asks) {
 			continue
 		}
 		if l := g.limit(c); l != nil && g.Name.Applies(l.timeLeft(c.At) > 0) {

@@ -13,7 +13,7 @@ const (
 	RaisedLevel      Name = "raised level"       // trouble that filled the half hour before the deployment
 	MixOfRoutes      Name = "mix of routes"      // a route that was always bad is called more
 	UnevenRequests   Name = "uneven requests"    // some take far longer than others, so their mean varies more by chance
-	ControlInTrouble Name = "control in trouble" // the old version, known by its label, isn't clearly better
+	ControlInTrouble Name = "control in trouble" // the old version, known by its label, isn't clearly better, and the trouble began later
 	Retrial          Name = "retrial"            // trouble that is long over is forgotten
 	EarlyCrashes     Name = "early crashes"      // they stopped within the time of a start
 	SeveralProcesses Name = "several processes"  // they answer at one address, so their counters only seem to grow

@@ -29,8 +29,6 @@ type Neighbor struct {
 	HasBadRelease bool
 	// IsGoingBack says that its trouble may end, or has ended, with the rollback of its own release.
 	IsGoingBack bool
-	// IsWatched says that it has a deployment of its own under watch.
-	IsWatched bool
 }
 
 // NeighborsOf returns one for each of a track's troubles.
@@ -135,12 +133,13 @@ func (c *Case) isOutage(sharing []Neighbor) bool {
 	case len(sharing) >= minWitnesses:
 		return true
 	}
-	// One alone may be a caller that no plan names. Those don't suffer first, and don't lose instances.
 	only := sharing[0]
 	if c.followsDependency(only) {
 		return false // that is a cause with a name
 	}
-	return only.IsWatched || only.Measure.IsExact() || c.beganLaterThan(only) || c.hadDoneWell()
+	// One alone may be a caller that no plan names. Those suffer later, or less than a version that fails from its first request.
+	isAsLarge := !c.failsFromFirstRequest() || c.isAsLargeBy(only, nearlyAsMuch)
+	return c.beganLaterThan(only) || c.beganNoEarlierThan(only) && isAsLarge
 }
 
 // deployedAtOnset finds another change just before the trouble. It needn't suffer itself, as when it drops an API.

@@ -37,7 +37,7 @@ func drifted(c *Case) *Limit {
 		return nil
 	}
 	reach := Ask
-	if c.Now.Mean() <= furtherDrift*before {
+	if c.Now.Mean() <= furtherDrift*before && !c.IsWritten { // no version passes above a limit
 		reach = Remark
 	}
 	return limit(reach, "It was already %s in the half hour before the deployment.", formatMean(c.Measure, before))

@@ -35,9 +35,12 @@ func PointsElsewhere(e rules.Evaluation) bool {
 	case rules.CauseOtherDeployment, rules.CauseDependency, rules.CauseAffectsAllVersions:
 		return true
 	default:
-		return aboutControl.isIn(e.Reasoning)
+		return IsHeldByControl(e)
 	}
 }
+
+// IsHeldByControl reports whether an old instance that Bakewatch has started has the trouble too, and so leaves the rollback to people.
+func IsHeldByControl(e rules.Evaluation) bool { return aboutControl.isIn(e.Reasoning) }
 
 // IsHardlyFelt is true for a slowdown that few users can notice, or none. The reasoning may be nil.
 func IsHardlyFelt(why *rules.Reasoning) bool { return aboutUnfelt.isIn(why) || aboutMild.isIn(why) }

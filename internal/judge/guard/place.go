@@ -141,8 +141,14 @@ func oldInstances(c *Case) *Limit {
 	case c.hadDoneWell(), c.wasAsBadBefore():
 		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
 	}
+	if c.mayHaveBrokenBoth() {
+		return nil
+	}
 	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
 }
+
+// mayHaveBrokenBoth reports whether the trouble came with the version's first request. If the old version has it too, only a rollback tells more.
+func (c *Case) mayHaveBrokenBoth() bool { return c.Course.BeganAtOnce && !c.Old.FailedFirst }
 
 // cohortsDiffer finds a toggle that may only have sorted the requests, as when all probes count as users without the feature.
 func cohortsDiffer(c *Case) *Limit {

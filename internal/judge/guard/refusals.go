@@ -14,8 +14,7 @@ func briefRefusals(c *Case) *Limit {
 		return nil
 	}
 	warmAt := c.Release.DeployedAt.Add(c.WarmUp.Allowed)
-	isFalling := fellClearly(c.Measure, c.Course.First, c.Course.Latest)
-	if c.Release.Pace == pace.Quick && !isFalling {
+	if c.Release.Pace == pace.Quick && !c.Course.Life.FallsClearly() {
 		warmAt = c.Release.DeployedAt.Add(c.WarmUp.Usual)
 	}
 	step := c.Release.Minute / course.StepsPerMinute

@@ -15,7 +15,7 @@ type Run struct {
 	TotalFailureSteps int
 	// MayBeWarmUp says that the steps after the warm-up aren't suspicious by themselves.
 	MayBeWarmUp bool
-	// IsUnconfirmed says that neither a control nor a written limit agrees. GoesOn says that there is new evidence from after StepsToLast.
+	// IsUnconfirmed says that no control agrees. GoesOn says that there is new evidence from after StepsToLast.
 	IsUnconfirmed, GoesOn bool
 	// Harm is nil beside a control in the same minutes, and for other events than bad requests.
 	Harm *Harm

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/internal/pace"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 )
 
@@ -73,11 +72,7 @@ func beganLate(c *Case) *Limit {
 	if c.Course.Returns >= returnsOfPattern { // or each return would get a new wait
 		since = cmp.Or(c.Course.FirstAt, since)
 	}
-	wait := c.Release.Wait
-	if c.isMajorOutage() {
-		wait = WaitInMajorOutage(c.Release)
-	}
-	return limit(Ask, "It began %s after the deployment, so an unrelated outage may be the cause.", phrase.Minutes(c.cleanSinceDeployment())).until(since.Add(wait))
+	return limit(Ask, "It began %s after the deployment, so an unrelated outage may be the cause.", phrase.Minutes(c.cleanSinceDeployment())).until(since.Add(c.Release.LateWait))
 }
 
 // cleanSinceDeployment rounds the healthy time to the onset, which the same message names, if both are about the same.
@@ -87,27 +82,6 @@ func (c *Case) cleanSinceDeployment() time.Duration {
 		return after
 	}
 	return c.Course.Clean
-}
-
-// WaitInMajorOutage is how long one that began late may take to end.
-func WaitInMajorOutage(r course.Release) time.Duration {
-	if r.Pace == pace.Quick {
-		return min(r.Wait, graveWaitMinutes*r.Minute)
-	}
-	return r.Wait
-}
-
-// isMajorOutage reports whether a quarter of the service's requests newly fail, give or take chance, or no instance serves.
-func (c *Case) isMajorOutage() bool {
-	switch all := c.Load.Now; c.Measure {
-	case picture.Errors, picture.Rejections:
-		usual := picture.Level{Sum: c.Load.Before.Failed, Count: c.Load.Before.Requests}.Mean()
-		return all.Failed > 0 && all.Failed+math.Sqrt(all.Failed) >= (usual+GraveShare)*all.Requests
-	case picture.InstancesDown, picture.Crashes, picture.MissingRequests:
-		return c.Start.Served != course.AllServed && c.Now.Mean() >= course.NearlyAll
-	default:
-		return false
-	}
 }
 
 // hadDoneWell reports whether the version had served for cleanMinutes before the trouble.

@@ -54,7 +54,9 @@ const (
 	ofDoubt                 // will the cluster soon tell more?
 )
 
-// isAnsweredByPlan is true for what a written limit settles: how much is too much, and when to act.
-func (q question) isAnsweredByPlan() bool { return q == ofHarm || q == ofTime }
+// isAnsweredByPlan leaves the question of time open under a mere limit.
+func (c *Case) isAnsweredByPlan(q question) bool {
+	return q == ofHarm && c.IsWritten || q == ofTime && c.HasOwnClock
+}
 
 func (q question) isAboutUsers() bool { return q == ofHarm || q == ofLoss }

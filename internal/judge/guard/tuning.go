@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Sizes.
@@ -65,14 +66,14 @@ const (
 	returnsOfPattern = 2
 	// slightPart of some trouble is next to none of it.
 	slightPart = 0.1
-	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
-	fadingPart, graveFadingPart = 0.85, 0.6
+	// fadingPart of itself is the most that fading trouble keeps over about two minutes.
+	fadingPart = 0.85
 )
 
 // The waits of a test.
 const (
-	// lastingSeconds outlast most blips. The bad steps of several bursts add up.
-	lastingSeconds = 180
+	// lastingSeconds are those of rules.TimeToLast. The bad steps of several bursts add up.
+	lastingSeconds = float64(rules.TimeToLast / time.Second)
 	// TotalFailureSeconds outlast a restart.
 	TotalFailureSeconds = 60
 	// SlowBlocks outlast a slow job. A clear slowdown may have had maxColdBlocks of them in its warm-up.

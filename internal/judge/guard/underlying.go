@@ -18,7 +18,7 @@ func (c *Case) inherit(list []Guard) (limits []Limit) {
 	for _, underlying := range c.Underlying {
 		u := *underlying
 		u.At, u.Underlying = c.At, nil
-		u.IsWritten = u.IsWritten || c.IsWritten
+		u.IsWritten, u.HasOwnClock = u.IsWritten || c.IsWritten, u.HasOwnClock || c.HasOwnClock
 		u.Neighbors = slices.Concat(u.Neighbors, c.Neighbors)
 		u.Loss.IsOnePod = false // the claim is more to judge by
 		showsLoss := c.Measure == picture.MissingRequests && c.Start.Served != course.AllServed

@@ -78,6 +78,8 @@ type Rollback struct {
 	Interval, Minute time.Duration
 	// Verify is how long the result may take.
 	Verify time.Duration
+	// HadStartedWell is about the version that goes. It shows that the service needs no time to start.
+	HadStartedWell bool
 }
 
 // Experiment follows the whole service after a rollback, with no filter for a version.
@@ -86,13 +88,17 @@ type Experiment struct {
 	labelsTell, hasStartTimes bool
 	// before is the last minute before it, and justBefore the last step of that with requests.
 	before, justBefore picture.Counts
-	steps              steps
+	// badBefore is the part of that minute which a label gives to the bad version.
+	badBefore picture.Counts
+	steps     steps
 	// latest is also set by the first step, which has requests from before.
 	latest step
 	// hasStarted has the shares whose process has started since the rollback began.
 	hasStarted map[string]bool
 	// movedAt is when the target was first seen to serve, or when an instance last came or went after that; zero: it wasn't seen.
 	movedAt time.Time
+	// aloneAt is when the target had last got the service to itself; zero: the bad version is still there.
+	aloneAt time.Time
 	crashes crashes
 }
 
@@ -132,6 +138,7 @@ func (x *Experiment) Learn(past *picture.Past) {
 	x.labelsTell = past.Fleet.LabelsTellVersion
 	for _, s := range past.Between(x.BeganAt.Add(-x.Minute), x.BeganAt) {
 		x.before.Add(Known(&s.Whole))
+		x.badBefore.Add(Known(&s.Previous))
 		if s.Whole.Requests() > 0 {
 			x.justBefore = *Known(&s.Whole)
 		}
@@ -176,6 +183,7 @@ func (x *Experiment) Add(s *picture.Step) {
 	if x.movedAt.IsZero() && x.isTargetServing(&next) || !x.movedAt.IsZero() && hasMoved {
 		x.movedAt = s.At
 	}
+	x.followDeparture(&next)
 	if s.At.Sub(x.EndedAt) >= x.Interval {
 		x.steps = append(x.steps.last(keptMinutes*x.Minute), next)
 	}

@@ -54,6 +54,8 @@ type Now struct {
 	MendedRoute func() (name string, before float64)
 	// Rollback is zero until one has ended.
 	Rollback Finding
+	// TargetFailsToo names the rules whose trouble the target had too, in its first minute alone.
+	TargetFailsToo []string
 	// ProgressEndsAt is until when that rollback visibly goes on; zero: it doesn't.
 	ProgressEndsAt time.Time
 	// HasJustCrashed says that a process which started since has gone down again.

@@ -11,6 +11,7 @@
 //	experiment.go  who serves after a rollback
 //	crashes.go     whether its processes stay up
 //	trial.go       how well, and whether the rollback has helped
+//	alone.go       whether the target has the trouble too
 //	refusals.go    the same for answers that are neither good nor errors
 //	gauge.go       one measure of that
 //	pauses.go      trouble that comes and goes

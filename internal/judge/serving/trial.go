@@ -45,6 +45,7 @@ type Trial struct {
 	usualStart     course.ColdStart
 	unhealthySince time.Time
 	usualGood      float64 // answers in a step, for refusals
+	alone          aloneResult
 }
 
 // NewTrial is called after Learn, with the same past.
@@ -95,6 +96,7 @@ func compareVerdicts(a, b rules.Verdict) int {
 
 // Judge is called after Experiment.Add. It takes what the rule itself has found: by the plan's limit, and on routes that were broken.
 func (t *Trial) Judge(e rules.Evaluation, at time.Time) rules.Evaluation {
+	defer t.lookAtTargetAlone()
 	if t.Focus.Measure == picture.Rejections {
 		return t.judgeRefusals(e, at)
 	}

@@ -15,7 +15,7 @@ func (e *evidence) Testify(c *guard.Case) {
 	count := float64(len(e.claimed))
 	// The last to begin leads, because what excuses the earlier ones may not fit it.
 	last := slices.MaxFunc(e.claimed, func(a, b *alert) int { return a.active.from.Compare(b.active.from) })
-	c.Measure, c.IsWritten = picture.Alerts, true
+	c.Measure, c.IsWritten, c.HasOwnClock = picture.Alerts, true, true
 	c.Now, c.Since = picture.Level{Sum: count, Count: count}, last.active.from
 	c.Course = course.Course{FirstAt: c.Since, Clean: c.Since.Sub(e.deployedAt), EndedAt: last.active.endedBy(e.at)}
 	c.Course.HasAlertStopped = !last.breachedAt.Equal(e.at)

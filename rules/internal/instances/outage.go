@@ -34,6 +34,6 @@ func (o *outage) testify(to *guard.Case, c *config) {
 	known.Measure = picture.InstancesDown
 	known.At = to.At
 	known.Release = to.Release
-	known.IsWritten = to.IsWritten || c.hasWrittenTime()
+	known.IsWritten, known.HasOwnClock = to.IsWritten || c.hasWrittenTime(), c.hasWrittenTime()
 	*to = known
 }

@@ -172,7 +172,7 @@ func (e *proxyEvidence) Testify(c *guard.Case) {
 	switch {
 	case c.Measure == picture.Errors:
 		answers, unavailable, _ := e.sumRecent()
-		c.IsWritten = c.IsWritten || e.hasWrittenTime()
+		c.IsWritten, c.HasOwnClock = c.IsWritten || e.hasWrittenTime(), e.hasWrittenTime()
 		c.Course.MayBeDraining = !e.rollout.HasEndedBy(e.at.Add(-e.patience/2)) && unavailable < maxDrainedShare*answers
 	case e.isInCrashLoop():
 		c.Measure, c.Now = picture.Crashes, picture.Level{Sum: 1, Count: 1}

@@ -101,7 +101,7 @@ func (e *evidence) testifyLoss(c *guard.Case, l *losses.Loss) {
 	}
 	if e.isLikeErrors(l) {
 		c.Measure, c.Part = picture.Rejections, ""
-		c.IsWritten = e.settings.IsRaised // a written for only adds to the waits
+		c.IsWritten, c.HasOwnClock = e.settings.IsRaised, false // a written for only adds to the waits
 		return
 	}
 	if l.IsReplaced {

@@ -30,7 +30,8 @@ func (e *evidence) addOthers(served float64, areScraped bool) {
 // Testify implements guard.Witness. A claim about health checks has no measure that the guards know.
 func (e *evidence) Testify(c *guard.Case) {
 	c.Usual = 0
-	c.IsWritten = c.IsWritten || e.settings.MinBreachDuration > 0
+	c.HasOwnClock = e.settings.HasOwnClock()
+	c.IsWritten = c.IsWritten || c.HasOwnClock
 	if e.loss != nil && e.loss.IsProven {
 		e.testifyLoss(c, e.loss)
 		return

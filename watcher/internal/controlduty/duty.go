@@ -88,7 +88,7 @@ func Next(run control.Run, f Facts) (Step, bool) {
 	}
 	if end := findEnd(run, f); end.text != "" {
 		run.EndedAt, run.Result, run.Text = end.at, end.result, end.text
-		run.Errors = end.errors
+		run.Errors, run.WasRefused = end.errors, errors.Is(f.Report.StartErr, control.ErrRefused)
 		return Step{Ends, run.Text, run}, true
 	}
 	if f.Report.Serves && run.ServesAt.IsZero() {

@@ -90,6 +90,8 @@ func stateAfter(p watcher.PastWatch) versionstate.State {
 		return versionstate.Passed
 	case p.IsFalseAlarm:
 		return versionstate.FalseAlarm
+	case p.IsCleared:
+		return versionstate.Cleared
 	case p.Outcome == watcher.OutcomeRolledBack:
 		return versionstate.RolledBack
 	case p.Outcome == watcher.OutcomeRollbackFailed, p.Outcome == watcher.OutcomeRollbackResultUnknown, p.AttemptedRollbackTarget != "", p.FallbackExecutorName != "":
@@ -166,5 +168,6 @@ func hasWatchOf(past []watcher.PastWatch, name string) bool {
 }
 
 func listSuspects(l *watcher.Lane) []string {
-	return slices.Concat(l.Ledger.QuarantinedVersions, l.Ledger.History().List(history.Left))
+	blamed, _ := l.Ledger.SplitQuarantine()
+	return slices.Concat(blamed, l.Ledger.History().List(history.Left))
 }

@@ -110,6 +110,9 @@ func describeWatchState(w watcher.WatchView) string {
 	if (messages.WatchStatus{WatchView: w}).IsBreachOutOfSight() {
 		countdown = "waits to see the breach again"
 	}
+	if w.IsCleared {
+		return "rolled back, cleared"
+	}
 	if w.HasFailedInShadow {
 		return "passed only in shadow"
 	}
@@ -183,6 +186,9 @@ func formatLaneDetails(lane watcher.LaneView) (details []string) {
 	}
 	if len(lane.QuarantinedVersions) > 0 {
 		details = append(details, "Quarantined: "+strings.Join(lane.QuarantinedVersions, ", ")+".")
+	}
+	if len(lane.ClearedVersions) > 0 {
+		details = append(details, "Rolled back, and cleared: "+strings.Join(lane.ClearedVersions, ", ")+".")
 	}
 	if hold := lane.Hold.String(); hold != "" {
 		details = append(details, hold)

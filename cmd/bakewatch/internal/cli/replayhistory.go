@@ -274,7 +274,7 @@ func (r *historyReplay) replayWithPlans(ctx context.Context, title string, plans
 }
 
 func (r *historyReplay) newSimulationConfig(plans []rules.Plan) simulation.Config {
-	c := simulation.Config{Sampler: r.sampler, BuildRules: NewComponentCatalog().BuildRules, OverallBudget: r.config.UnattendedRollbackBudgets.AllLanes, LogChannels: r.config.LogChannelNames()}
+	c := simulation.Config{Sampler: r.sampler, BuildRules: NewComponentCatalog().BuildRules, OverallBudget: r.config.UnattendedRollbackBudgets.Overall(), LogChannels: r.config.LogChannelNames()}
 	for _, p := range plans {
 		environment := cmp.Or(r.options.environment, "production")
 		if lane := r.findLane(p.Service); lane != nil {

@@ -255,7 +255,7 @@ func (s watchSummarizer) addAcceptances(summary *watchSummary) {
 		}
 	}
 	isRollingBack := s.RollbackDecision != nil && s.Outcome == ""
-	isBlameInDoubt := watcher.DescribeDoubtOfBlame(s.Recovery.UnlessWorse(s.IsWorse), s.Version) != ""
+	isBlameInDoubt := s.DescribeDoubtOfBlame() != ""
 	if offer != "" && !isRollingBack && !isBlameInDoubt {
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{offer, s.formatCommandForWatch("answer", "accept")})
 	}

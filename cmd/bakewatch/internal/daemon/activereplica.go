@@ -227,8 +227,8 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEnt
 			return d.onCallTracker.PeopleFor(plan, time.Now())
 		},
 		CurrentPeopleDirectory: d.settings.People,
-		CurrentOverallBudgetLimit: func() *rules.UnattendedRollbackBudget {
-			return d.settings.Load().DaemonConfig.UnattendedRollbackBudgets.AllLanes
+		CurrentOverallBudgetLimit: func() rules.OverallBudget {
+			return d.settings.Load().DaemonConfig.UnattendedRollbackBudgets.Overall()
 		},
 		Logger:          d.cfg.Log,
 		MetricsRecorder: d.metrics,

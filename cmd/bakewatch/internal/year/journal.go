@@ -66,7 +66,7 @@ func (f Fleet) WriteJournal(ctx context.Context, dir string, journal watcher.Jou
 	var err error
 	p.Simulation, err = simulation.New(ctx, simulation.Config{
 		Start: deployments[0].event.OccurredAt, Plans: plans, Sampler: &month.Metrics{FindLatest: p.findLatest}, BuildRules: catalog.BuildRules,
-		OverallBudget: config.UnattendedRollbackBudgets.AllLanes, LooksLater: true,
+		OverallBudget: config.UnattendedRollbackBudgets.Overall(), LooksLater: true,
 		OnEntry: func(entries []watcher.Entry) { // both journals count from 1
 			e := entries[len(entries)-1]
 			e.Seq, lastSeq[e.Lane] = lastSeq[e.Lane], e.Seq

@@ -166,7 +166,7 @@ func (r *daysRun) recordEntry(entries []watcher.Entry) {
 		current.journal = append(current.journal, slices.Clone(entries))
 	}
 	current.wasBlamed = current.wasBlamed || blamesDeployment(e)
-	current.wasCleared = current.wasCleared || clearsVersion(e)
+	current.wasCleared = current.wasCleared || e.IsCleared
 	if e.Kind == watcher.EntryWatchClosed {
 		current.outcome = e.Outcome
 		ended := e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1].ToView(e.Lane)

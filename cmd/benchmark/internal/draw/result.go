@@ -73,7 +73,7 @@ func (r *Result) recordMessage(channel string, m actions.Message) {
 func (r *Result) recordEntry(entries []watcher.Entry) {
 	e := entries[len(entries)-1]
 	if r.isAfterRollback {
-		r.wasCleared = r.wasCleared || clearsVersion(e)
+		r.wasCleared = r.wasCleared || e.IsCleared
 		return
 	}
 	r.outcome.RecordEntry(entries)
@@ -84,5 +84,3 @@ func (r *Result) recordEntry(entries []watcher.Entry) {
 		r.target = e.Ruling.RollbackTarget.Version
 	}
 }
-
-func clearsVersion(watcher.Entry) bool { return false }

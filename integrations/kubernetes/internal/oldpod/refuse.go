@@ -21,11 +21,13 @@ type Situation struct {
 	Deployment                 workload.Workload
 	HasCanary                  bool
 	Services, Claims, Rollouts []unstructured.Unstructured
+	// IsUnasked is that of the order.
+	IsUnasked bool
 }
 
 // Check says why a pod of the template shouldn't run beside the Deployment's own.
 func (s Situation) Check(target workload.Template) error {
-	return cmp.Or(s.checkDriver(), s.checkDeployment(), s.checkClaims(target), checkHostPorts(target), s.checkServices(target))
+	return cmp.Or(s.checkDriver(), s.checkDeployment(), s.checkUnasked(target), s.checkClaims(target), checkHostPorts(target), s.checkServices(target))
 }
 
 // CheckSettled keeps a control from taking the room that a rollout needs for its next pod.
@@ -77,6 +79,20 @@ func (s Situation) checkDeployment() error {
 	}
 	if err := w.CheckCanRollOut(); err != nil {
 		return fmt.Errorf("the %w", err)
+	}
+	return nil
+}
+
+// checkUnasked leaves it to the plan to say that these may run beside another pod.
+func (s Situation) checkUnasked(target workload.Template) error {
+	type volume struct{ HostPath *struct{} }
+	volumes := decode[struct{ Spec struct{ Volumes []volume } }](target).Spec.Volumes
+	switch {
+	case !s.IsUnasked:
+	case decode[deployment](s.Deployment.Object).Spec.Replicas < 2:
+		return fmt.Errorf("the %s has a single pod, which may rely on being alone", s.Deployment)
+	case slices.ContainsFunc(volumes, func(v volume) bool { return v.HostPath != nil }):
+		return errors.New("its pod would share a folder of its node, through hostPath")
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ type Config struct {
 	Journal                watcher.Journal
 	ReplicaName, Partition string
 	LeaseEpoch             uint64
-	Limit                  func() *rules.UnattendedRollbackBudget // for all lanes together; nil: unlimited
+	Limit                  func() rules.OverallBudget
 	CountEntry             func(watcher.Entry)
 	Now                    func() time.Time
 	Log                    *slog.Logger
@@ -65,21 +65,20 @@ func (b *Tracker) Load(entries []watcher.Entry) (damaged watcher.Entry) {
 func (b *Tracker) SpentReason(l watcher.Lane, reach release.Reach, now time.Time) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.budgetSpentReason(l, reach, b.currentOverallBudgetLimit(), now)
+	return b.budgetSpentReason(l, reach, b.Limit(), now)
 }
 
 // PreviewSpentReason is SpentReason for the lane's next watch. It never waits.
 func (b *Tracker) PreviewSpentReason(id rules.LaneID, plan *rules.Plan, now time.Time) string {
 	snapshot := Tracker{Config: b.Config, lane: *cmp.Or(b.published.Load(), &watcher.Lane{})}
-	return snapshot.SpentReason(watcher.Lane{ID: id, OpenWatch: &watcher.Watch{Seq: math.MaxUint64, Plan: plan}}, release.Reach{}, now)
+	return snapshot.SpentReason(withNextWatch(id, plan), release.Reach{}, now)
+}
+
+func withNextWatch(id rules.LaneID, plan *rules.Plan) watcher.Lane {
+	return watcher.Lane{ID: id, OpenWatch: &watcher.Watch{Seq: math.MaxUint64, Plan: plan}}
 }
 
 func (b *Tracker) publish() { b.published.Store(new(b.lane)) }
-
-// currentOverallBudgetLimit returns the budget of the current configuration.
-func (b *Tracker) currentOverallBudgetLimit() watcher.OverallBudgetLimitSnapshot {
-	return watcher.OverallBudgetLimitSnapshot{Limit: b.Limit()}
-}
 
 // maxSharedChargeAge keeps a release's name that is used again from lifting the budget.
 const maxSharedChargeAge = time.Hour
@@ -103,33 +102,38 @@ func (b *Tracker) findSharedCharge(l watcher.Lane, reach release.Reach, now time
 	return 0
 }
 
-func (b *Tracker) budgetSpentReason(l watcher.Lane, reach release.Reach, of watcher.OverallBudgetLimitSnapshot, now time.Time) string {
+func (b *Tracker) budgetSpentReason(l watcher.Lane, reach release.Reach, of rules.OverallBudget, now time.Time) string {
 	shared := b.findSharedCharge(l, reach, now)
 	// The lane's own charge may be from a decision that the journal refused.
 	anywhere := func(s watcher.RollbackBudgetCharge) bool {
 		return s.WatchSeq != l.OpenWatch.Seq && (shared == 0 || s.WatchSeq != shared)
 	}
 	here := func(s watcher.RollbackBudgetCharge) bool { return s.Lane == l.ID && anywhere(s) }
-	if all := of.Limit; all != nil && b.countMatchingChargesInPeriod(now, *all, anywhere) >= all.MaxUnattendedRollbacks {
-		return fmt.Sprintf("The rollback budget of all services is used up (%s).", all)
-	}
-	if own := l.OpenWatch.Plan.UnattendedRollbackBudget; own != nil && b.countMatchingChargesInPeriod(now, *own, here) >= own.MaxUnattendedRollbacks {
-		return fmt.Sprintf("The rollback budget of %s is used up (%s).", l.ID, own)
+	plan := l.OpenWatch.Plan
+	switch {
+	case b.isUsedUp(of.Limit, of.IsFuse, now, anywhere):
+		return describeUsedUp("all services", of.Limit, of.IsFuse)
+	case b.isUsedUp(plan.UnattendedRollbackBudget, plan.IsBudgetFuse, now, here):
+		return describeUsedUp(l.ID.String(), plan.UnattendedRollbackBudget, plan.IsBudgetFuse)
 	}
 	return ""
 }
 
-// countMatchingChargesInPeriod returns how many matching rollbacks were charged within the budget's period.
-func (b *Tracker) countMatchingChargesInPeriod(now time.Time, of rules.UnattendedRollbackBudget, these func(watcher.RollbackBudgetCharge) bool) (n int) {
-	for _, e := range slices.Backward(b.lane.BudgetLaneChargeEntries) {
-		if !e.At.After(now.Add(-time.Duration(of.Period))) {
-			break
-		}
-		if these(*e.BudgetCharge) {
-			n++
-		}
+// isUsedUp takes nil for no limit.
+func (b *Tracker) isUsedUp(budget *rules.UnattendedRollbackBudget, isFuse bool, now time.Time, matches func(watcher.RollbackBudgetCharge) bool) bool {
+	if budget == nil {
+		return false
 	}
-	return n
+	counted := watcher.ListCountedCharges(b.lane.BudgetLaneChargeEntries, *budget, isFuse, now)
+	return len(slices.DeleteFunc(counted, func(c watcher.RollbackBudgetCharge) bool { return !matches(c) })) >= budget.MaxUnattendedRollbacks
+}
+
+func describeUsedUp(whose string, budget *rules.UnattendedRollbackBudget, isFuse bool) string {
+	text := fmt.Sprintf("The rollback budget of %s is used up (%s).", whose, budget)
+	if isFuse {
+		text += " A rollback counts until it is seen to help."
+	}
+	return text
 }
 
 // isWatchCharged reports whether the watch was charged before. A decision that is repeated after a
@@ -139,12 +143,12 @@ func (b *Tracker) isWatchCharged(watch uint64) bool {
 }
 
 // Charge records a rollback that is about to be decided. If another lane has used up the
-// budget, it returns the reason instead. Rollbacks that people decided are charged, but never
+// budget, it returns the reason instead. What people have decided is neither charged nor
 // refused. Decision and charge contain the budget, so that the journal can be audited.
 func (b *Tracker) Charge(ctx context.Context, l *watcher.Lane, decided watcher.Entry) (refused string, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	of := b.currentOverallBudgetLimit()
+	of := b.Limit()
 	decided.RollbackDecision.OverallBudgetLimit = &of
 	var reach release.Reach
 	if decided.Ruling != nil && decided.Ruling.Release != nil {
@@ -152,14 +156,16 @@ func (b *Tracker) Charge(ctx context.Context, l *watcher.Lane, decided watcher.E
 	}
 	for range maxAppends {
 		switch {
-		case decided.RollbackDecision.DecisionMethod == watcher.DecidedWithRelease:
+		case decided.RollbackDecision.DecisionMethod == watcher.DecidedWithRelease, decided.RollbackDecision.IsByPeople():
 			return "", nil
-		case b.isWatchCharged(l.OpenWatch.Seq), of.Limit == nil && l.OpenWatch.Plan.UnattendedRollbackBudget == nil:
+		case of.Limit == nil && l.OpenWatch.Plan.UnattendedRollbackBudget == nil:
 			return "", nil
-		case !decided.RollbackDecision.IsByPeople():
-			if refused = b.budgetSpentReason(*l, reach, of, decided.At); refused != "" {
-				return refused, nil
-			}
+		case b.isWatchCharged(l.OpenWatch.Seq):
+			decided.RollbackDecision.BudgetText = b.budgetSpentReason(withNextWatch(l.ID, l.OpenWatch.Plan), release.Reach{}, of, decided.At)
+			return "", nil
+		}
+		if refused = b.budgetSpentReason(*l, reach, of, decided.At); refused != "" {
+			return refused, nil
 		}
 		if shared := b.findSharedCharge(*l, reach, decided.At); shared != 0 {
 			decided.RollbackDecision.ChargedToWatchSeq = shared
@@ -171,11 +177,29 @@ func (b *Tracker) Charge(ctx context.Context, l *watcher.Lane, decided watcher.E
 			charge.CommitKey = release.CommitKey(l.OpenWatch.Deployment)
 		}
 		err := b.appendEntry(ctx, watcher.Entry{Kind: watcher.EntryBudgetCharged, At: decided.At, BudgetCharge: &charge})
-		if !errors.Is(err, watcher.ErrJournalConflict) {
+		if err != nil && !errors.Is(err, watcher.ErrJournalConflict) {
 			return "", err
 		}
 	}
 	return "", fmt.Errorf("budget: %w", watcher.ErrJournalConflict)
+}
+
+// Credit records that the open watch's rollback has helped. If that fails, the rollback goes on counting.
+func (b *Tracker) Credit(ctx context.Context, l *watcher.Lane) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	credit := watcher.RollbackBudgetCharge{Lane: l.ID, WatchSeq: l.OpenWatch.Seq, HasHelped: true}
+	isCredit := func(e watcher.Entry) bool { return *e.BudgetCharge == credit }
+	for range maxAppends {
+		if !b.isWatchCharged(credit.WatchSeq) || slices.ContainsFunc(b.lane.BudgetLaneChargeEntries, isCredit) {
+			return
+		}
+		err := b.appendEntry(ctx, watcher.Entry{Kind: watcher.EntryBudgetCharged, At: b.Now(), BudgetCharge: &credit})
+		if err != nil && !errors.Is(err, watcher.ErrJournalConflict) {
+			b.Log.Error("can't journal that a rollback has helped, so it still counts against the budget", "service", l.ID.Service, "err", err)
+			return
+		}
+	}
 }
 
 // appendEntry appends and applies an entry, or reads the lane again after a conflict.

@@ -11,7 +11,7 @@ import (
 func TestPreviewCountsChargesWhileTheJournalWrites(t *testing.T) {
 	now, id := time.Unix(1e9, 0), rules.LaneID{Service: "shop"}
 	plan := &rules.Plan{UnattendedRollbackBudget: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: rules.Duration(time.Hour)}}
-	b := New(Config{Limit: func() *rules.UnattendedRollbackBudget { return nil }})
+	b := New(Config{Limit: func() rules.OverallBudget { return rules.OverallBudget{Limit: nil} }})
 	b.Load([]watcher.Entry{{
 		SchemaVersion: watcher.EntrySchemaVersion, Kind: watcher.EntryBudgetCharged, Lane: watcher.BudgetJournalLaneID, Seq: 2, At: now,
 		BudgetCharge: &watcher.RollbackBudgetCharge{Lane: id, WatchSeq: 1},

@@ -130,7 +130,7 @@ func (f *Finder) weighRises(w *watcher.Watch, s *callerSearch, rises []callerRis
 		around.Neighbors = slices.Clone(around.Neighbors)
 		for i := range around.Neighbors {
 			n := &around.Neighbors[i]
-			n.HasBadRelease, n.IsWatched = all.cameWithRelease(*n, minute), all.isWatched(n.Name)
+			n.HasBadRelease = all.cameWithRelease(*n, minute)
 		}
 		around.Deployments = all.listOtherDeployments(s.look.directory.plans[rise.Name].DependsOn, w.Deployment.Service)
 		if finding, isFound := s.release.Weigh(rise.Neighbor, around, at); isFound {

@@ -26,7 +26,6 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 	for i := range b.Neighbors {
 		n := &b.Neighbors[i]
 		n.HasBadRelease = n.HasBadRelease || s.cameWithRelease(*n, b.Release.Minute)
-		n.IsWatched = s.isWatched(n.Name)
 		// If Prometheus didn't answer for other services, this one may be the only witness of an outage.
 		n.IsGoingBack = q.hasRead(n.Name) && s.isGoingBack(*n, b.Release.Minute)
 	}
@@ -79,7 +78,7 @@ func (f *Finder) recallRuled(b *breach, q *inquiry, s *survey) (all []guard.Neig
 		if name == b.lane.ID.Service || q.hasRead(name) || isMeasured {
 			continue
 		}
-		n := guard.Neighbor{Name: name, Measure: b.Measure, Since: b.ruled.BeganAt, IsWatched: true}
+		n := guard.Neighbor{Name: name, Measure: b.Measure, Since: b.ruled.BeganAt}
 		n.EndedAt = q.noteRecovery(name, hasRecovered(f.Lanes.Find(rules.LaneID{Environment: b.lane.ID.Environment, Service: name}), n.Since))
 		all = append(all, n)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
-	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
 // maxDeploymentAge is how old a deployment may be to be a cause: a watch may last a day.
@@ -36,11 +35,10 @@ type survey struct {
 
 type deployment struct {
 	guard.Deployment
-	lane      rules.LaneID
-	release   string
-	image     release.NewImage
-	commit    string
-	isWatched bool
+	lane    rules.LaneID
+	release string
+	image   release.NewImage
+	commit  string
 	// accepted has the measures that its watch finds within what people have accepted.
 	accepted []picture.Measure
 	// moves are its rollout and its rollback, in which instances come and go.
@@ -77,7 +75,7 @@ func (s *survey) addLane(h *lanes.State) {
 	}
 	for _, past := range h.Ledger.PastWatches {
 		// Within a tick, lanes take their turns in any order.
-		d := deployment{isWatched: s.takenAt.Sub(past.ClosedAt).Abs() < tasks.TickInterval}
+		var d deployment
 		d.IsBreached = past.OpenedAt.After(oldest) && h.Ledger.DidWatchEndBadly(past)
 		if past.Outcome == watcher.OutcomeRolledBack {
 			d.UndoneAt, d.goesBackUntil = past.ClosedAt, cmp.Or(past.RolledBackAt, past.ClosedAt)
@@ -93,7 +91,7 @@ func (s *survey) addLane(h *lanes.State) {
 		return
 	}
 	add(w.Deployment.Version, w.Deployment.OccurredAt, deployment{
-		Deployment: guard.Deployment{IsBreached: w.IsLikelyCauseOfBreach()}, release: w.Deployment.Release, image: release.NewImageOf(w.Deployment), isWatched: true,
+		Deployment: guard.Deployment{IsBreached: w.IsLikelyCauseOfBreach()}, release: w.Deployment.Release, image: release.NewImageOf(w.Deployment),
 		commit: release.CommitKey(w.Deployment), moves: listMoves(w, s.takenAt), accepted: listAccepted(h), goesBackUntil: findEndOfRollback(w, s.takenAt),
 	})
 	for _, t := range listOwnTroubles(h) {
@@ -177,10 +175,6 @@ func (s *survey) isGoingBack(n guard.Neighbor, minute time.Duration) bool {
 func (s *survey) isAccepted(n guard.Neighbor, minute time.Duration) bool {
 	isMeant := slices.ContainsFunc(s.deployments[n.Name], func(d deployment) bool { return slices.Contains(d.accepted, n.Measure) })
 	return isMeant && (n.HasBadRelease || s.cameWithRelease(n, minute))
-}
-
-func (s *survey) isWatched(service string) bool {
-	return slices.ContainsFunc(s.deployments[service], func(d deployment) bool { return d.isWatched })
 }
 
 func (s *survey) isOfRelease(service string, own rules.Deployment) bool {

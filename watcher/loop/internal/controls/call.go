@@ -23,7 +23,7 @@ func (k *Keeper) callStart(ctx context.Context, duty *controlduty.Duty) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", control.ErrRefused, err)
 		}
-		return starter.StartControl(ctx, control.Order{Key: duty.Key, Lifetime: control.Lifetime})
+		return starter.StartControl(ctx, control.Order{Key: duty.Key, Lifetime: control.Lifetime, IsUnasked: duty.IsUnasked()})
 	})
 }
 

@@ -43,7 +43,7 @@ func listRulesThatWantOne(evaluations []rules.Evaluation) (names []string) {
 func (k *Keeper) isCrowded(own *lanes.State, now time.Time) bool {
 	count := 0
 	for h := range k.Lanes.Everywhere(0) {
-		if last := h.Ledger.Control; h != own && last != nil && now.Sub(last.StartedAt) < crowdTime {
+		if last := h.Ledger.Control; h != own && last != nil && !last.WasRefused && now.Sub(last.StartedAt) < crowdTime {
 			count++
 		}
 	}

@@ -58,8 +58,9 @@ func (t *Table) Snapshots(yield func(*Snapshot) bool) {
 // View shows the lane.
 func (l *Snapshot) View(disarmedReason string) watcher.LaneView {
 	live := l.Ledger.History().Expected()
+	blamed, cleared := l.Ledger.SplitQuarantine()
 	view := watcher.LaneView{
-		Lane: l.ID, LiveVersion: live.Version, IsLiveVersionUnwatched: live.IsUnwatched, QuarantinedVersions: l.Ledger.QuarantinedVersions, PastWatches: l.Ledger.PastWatches,
+		Lane: l.ID, LiveVersion: live.Version, IsLiveVersionUnwatched: live.IsUnwatched, QuarantinedVersions: blamed, ClearedVersions: cleared, PastWatches: l.Ledger.PastWatches,
 		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(live.Version), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(), Candidates: l.Candidates,
 		SuspendedReason: l.SuspendedReason, DamageReason: l.DamageReason, LiveMismatch: l.Ledger.Mismatch(), LiveSince: l.Ledger.LiveSince, LastEntrySeq: l.LastEntrySeq,
 		Proposals: l.Ledger.Proposals,

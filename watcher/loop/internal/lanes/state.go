@@ -47,7 +47,7 @@ func (h *State) Describe() judge.Config {
 	if c.VerifiesRollback && c.Deployment.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
 		c.BadUntil = w.RollbackEndedAt
 		if w.Ruling.PersonRollbackRequest == nil {
-			c.BreachedRules = w.Ruling.BreachedRuleNames
+			c.BreachedRules, c.HadStartedWell = w.Ruling.BreachedRuleNames, w.Ruling.BreachAttribution().BeganLater
 		}
 		c.CurveBeforeRollback = func(rule string) *rules.Curve { return watcher.CurveOfRule(rule, w.Ruling.Evaluations) }
 	}
@@ -60,7 +60,7 @@ func (h *State) Describe() judge.Config {
 	case !c.VerifiesRollback:
 		c.EarlierTotals, c.BadUntil = rows.FindOpenTotals().OpenTotals, h.findEndOfBadVersion()
 	}
-	if !c.VerifiesRollback && permit.IsAskedFor(w.Plan, w.Deployment.Strategy) {
+	if !c.VerifiesRollback && permit.MayStart(w.Plan, w.Deployment.Strategy) {
 		c.Controls = h.listControls
 	}
 	return c

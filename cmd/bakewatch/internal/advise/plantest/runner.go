@@ -77,7 +77,7 @@ func (r Runner) RunScript(ctx context.Context, script *Script) (results []Result
 type testedConfig struct {
 	plans                     []rules.Plan
 	buildRules                func(rules.Plan) ([]rules.Rule, error)
-	overallBudget             *rules.UnattendedRollbackBudget
+	overallBudget             rules.OverallBudget
 	channelNames, logChannels []string
 	chatFilters               map[string]paging.Filter
 	hasDaemonConfig           bool
@@ -94,7 +94,8 @@ func (r Runner) loadConfig(script *Script) (testedConfig, error) {
 		if daemon, problems = configs.LoadDaemonConfig(file, r.Catalog); daemon == nil {
 			return c, problems.WithoutWarnings()
 		}
-		c.hasDaemonConfig, c.overallBudget, c.channelNames = true, daemon.UnattendedRollbackBudgets.AllLanes, slices.Collect(maps.Keys(daemon.Channels))
+		c.hasDaemonConfig, c.channelNames = true, slices.Collect(maps.Keys(daemon.Channels))
+		c.overallBudget = daemon.UnattendedRollbackBudgets.Overall()
 		c.logChannels = append(c.logChannels, daemon.LogChannelNames()...)
 		c.chatFilters = map[string]paging.Filter{}
 		for name, channel := range daemon.Channels {

@@ -28,7 +28,7 @@ func (m *Month) WriteJournal(ctx context.Context, journal watcher.Journal, confi
 	metrics := m.newSampler(emptySampler{}, func() time.Time { return s.Now() })
 	s, err := simulation.New(ctx, simulation.Config{
 		Start: m.deployments[0].event.OccurredAt, Plans: plans, Sampler: metrics, BuildRules: catalog.BuildRules,
-		OverallBudget: config.UnattendedRollbackBudgets.AllLanes, LogChannels: config.LogChannelNames(),
+		OverallBudget: config.UnattendedRollbackBudgets.Overall(), LogChannels: config.LogChannelNames(),
 		OnEntry: func(entries []watcher.Entry) { // both journals count from 1
 			e := entries[len(entries)-1]
 			e.ReplicaName, e.Seq, lastSeq[e.Lane] = "demo", lastSeq[e.Lane], e.Seq

@@ -1,0 +1,27 @@
+package watcher
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// ListCountedCharges takes entries of the budget's lane, oldest first. No budget counts what people have decided. A fuse
+// guards against wrong measurements, so it doesn't count rollbacks that were seen to help either.
+func ListCountedCharges(entries []Entry, budget rules.UnattendedRollbackBudget, isFuse bool, now time.Time) (counted []RollbackBudgetCharge) {
+	hasHelped := map[uint64]bool{}
+	for _, e := range slices.Backward(entries) {
+		charge := *e.BudgetCharge
+		switch {
+		case now.Sub(e.At) >= time.Duration(budget.Period):
+			return counted
+		case charge.HasHelped:
+			hasHelped[charge.WatchSeq] = true
+		case RollbackDecision{DecisionMethod: charge.DecisionMethod}.IsByPeople(), isFuse && hasHelped[charge.WatchSeq]:
+		default:
+			counted = append(counted, charge)
+		}
+	}
+	return counted
+}
