@@ -25,3 +25,10 @@ func ListCountedCharges(entries []Entry, budget rules.UnattendedRollbackBudget, 
 	}
 	return counted
 }
+
+// HasRollbackHelped takes its verification. Another rule may still be breached, as by a limit that the target exceeds too.
+func (w *Watch) HasRollbackHelped(verification Entry) bool {
+	isMended := evaluationOfRule(w.Ruling.DecidingRuleName, verification.Evaluations).Verdict == rules.VerdictHealthy
+	isPartlyMended := isMended && verification.Recovery != "" && !verification.IsWorse
+	return !verification.IsCleared && (verification.ServiceRecovered || isPartlyMended)
+}

@@ -43,7 +43,7 @@ func (e *evidence) startJudge() {
 	rows, lastHalfHour := e.history.rows, e.history.lastHalfHour
 	e.yardstick = e.learnYardstick()
 	c := &eprocess.JudgeConfig{TestSettings: e.testSettings(), FewerIsWorse: e.FewerIsWorse, HasReferenceServices: len(e.referenceServices) > 0}
-	c.CountsAllErrors = e.Settings.Kind == "error-rate"
+	c.CountsAllErrors, c.HasCourse = e.Settings.Kind == "error-rate", e.Source != nil
 	c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows()
 	if c.HasHistory {
 		e.earlierTrouble = c.History.FindEarlierTrouble(eprocess.SumInGroups(lastHalfHour, e.evaluationsPerStep()), c.RequiredEValue)

@@ -21,6 +21,8 @@ type JudgeConfig struct {
 	MustLimitLast bool
 	// FewerIsWorse says that the counted events are wanted. All baselines must agree with it.
 	FewerIsWorse bool
+	// HasCourse says that the guards will know when the trouble began in the version, and in its controls.
+	HasCourse bool
 	// CountsAllErrors says that the bad events are the failed requests of the whole version: no slow ones, and no single route.
 	CountsAllErrors bool
 	// SmallestRegressionShare is what a proof of health must rule out.

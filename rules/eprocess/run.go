@@ -45,9 +45,13 @@ func (j *Judge) describeComparison(f Finding) guard.Run {
 // describeLimit returns the run of the limit's test. A limit says that the harm is enough, so it has no Harm to wait for.
 func (j *Judge) describeLimit(f Finding) guard.Run {
 	r := j.limitTest.describeRun()
-	if j.config.MustLimitLast {
-		compared := j.describeComparison(f)
-		r.IsUnconfirmed, r.IsLikeYesterday = compared.IsUnconfirmed, compared.IsLikeYesterday
+	if !j.config.MustLimitLast {
+		return r
+	}
+	compared := j.describeComparison(f)
+	r.IsUnconfirmed, r.IsLikeYesterday = compared.IsUnconfirmed, compared.IsLikeYesterday
+	if j.config.HasHistory && j.config.History.UsualShare > j.config.Limit { // then all steps are above it, with trouble or without
+		r.BadSteps, r.IsFromStart, r.GoesOn = compared.BadSteps, compared.IsFromStart, compared.GoesOn
 	}
 	return r
 }
@@ -113,6 +117,13 @@ func (e *freshEvidence) isEnough(s *TestSettings) bool {
 // isBadSinceFirstStep allows for one step that began before the version was live, and for one in four that is clean by chance.
 func (t *testWithOnsets) isBadSinceFirstStep() bool {
 	return slices.ContainsFunc(t.onsets[:], func(o onsetEstimate) bool { return o.logEvidence > 0 && 4*o.badSteps >= 3*(t.stepsWithEvents-1) })
+}
+
+// wasAsBadAtFirst stays false for trouble that began later, however long that lasts.
+func (t *testWithOnsets) wasAsBadAtFirst() bool {
+	const mostOfIt = 0.75 // of three minutes, which leaves the first steps to chance
+	size, hasOnset := t.mostLikelySize()
+	return hasOnset && t.firstThreeMinutes.BadShare() >= mostOfIt*t.onsets[size].badStepCounts.BadShare()
 }
 
 // stepsIfLikeKnownEpisode returns how long the trouble has lasted, and whether it may be an episode such as the service has

@@ -102,7 +102,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 				continue // rules again, now with the spent budget
 			}
 		}
-		if e.ServiceRecovered && !e.IsCleared {
+		if e.Kind == watcher.EntryRollbackVerification && h.OpenWatch.HasRollbackHelped(e) {
 			o.budget.Credit(ctx, h.Lane)
 		}
 		if err = o.appendAndApplyEntryOrReloadLane(ctx, h, e); err != nil {

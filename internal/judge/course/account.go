@@ -87,7 +87,8 @@ type Course struct {
 	FirstStart time.Duration
 	// BeganAtOnce says that it has been there from the version's first request.
 	BeganAtOnce bool
-	// Life goes through all of the version's time, and Lately through its last minutes. They are by FadingBy, whose usual mean is FadesTo.
+	// Life goes through all of the version's time, and Lately through its last minutes, unless an instance has started in those.
+	// They are by FadingBy, whose usual mean is FadesTo.
 	Life, Lately Line
 	// Latest is the trouble's last minute, and Earlier the few before that. Opening is the version's first two minutes, or its first half.
 	Latest, Earlier, Opening picture.Level

@@ -185,8 +185,7 @@ func (v *view) addFading(c *Course) {
 	c.Latest, c.Earlier = by(latest.sum(of)), by(earlier.sum(of))
 	life := v.periods.served(of)
 	c.Opening = by(life.first(min(nowMinutes*v.minute, life.span()/2)).sum(of))
-	fit := func(ps periods) Line { return Series{c.FadingBy, c.FadesTo, v.minute, ps.points(by, of)}.FitLine() }
-	c.Life, c.Lately = fit(life), fit(life.last(searchMinutes*v.minute))
+	v.fitLines(c, life, by, of)
 }
 
 // describeStart takes it for a start if a proxy has reached no backend since the deployment.

@@ -1,17 +1,17 @@
 package guard
 
 import (
-	"cmp"
-
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"slices"
+	"time"
 )
 
 // fading waits for a start that gets better by itself, such as one with cold caches.
 func fading(c *Case) *Limit {
 	k := &c.Course
-	isSlight := k.Latest.Mean()-k.FadesTo <= slightPart*k.Life.Start
+	isSlight := k.IsLeftAtMost(slightPart)
 	isGrave := c.Measure.IsOfAnswers() && k.Latest.Mean() >= GraveShare
-	hasSettled := k.Lately.StaysClearly() && k.EndedAt.IsZero() // one bad start tilts the line for long
+	hasSettled := k.Life.IsClearlyOverIn(k.Lately) && !isSlight // one bad start tilts the line for long
 	isOfStart := c.CameWithVersion() || isSlight
 	if !k.Life.Falls() || !isOfStart || isGrave || hasSettled {
 		return nil
@@ -21,5 +21,13 @@ func fading(c *Case) *Limit {
 		reach = Watch
 	}
 	from, to := formatMean(k.FadingBy, k.FadesTo+k.Life.Start), formatMean(k.FadingBy, k.Latest.Mean())
-	return limit(reach, "It is fading, like a cold start: from about %s to %s.", from, to).until(cmp.Or(k.FirstAt, c.Since).Add(c.Release.FadeWait))
+	return limit(reach, "It is fading, like a cold start: from about %s to %s.", from, to).until(c.findLastStart().Add(c.Release.FadeWait))
+}
+
+// findLastStart lets the instances that follow a canary have their own time.
+func (c *Case) findLastStart() time.Time {
+	if r := c.Release.Rollout; r.Stage != "" {
+		return slices.MaxFunc([]time.Time{c.Since, r.StageStartedAt, r.EndedAt}, time.Time.Compare)
+	}
+	return c.Since
 }

@@ -225,15 +225,19 @@ func (s situation) requireLimit(t *testing.T, m picture.Measure, fits bool) {
 	}
 }
 
-func TestAWrittenLimitKeepsItsPowerAndItsTiming(t *testing.T) {
+func TestALimitSaysHowBadAndOnlyAClockSaysWhen(t *testing.T) {
 	t.Parallel()
-	answered := []string{"unfelt", "odd requests", "occasional restart", "ordinary", "start", "fading", "brief", "late", "ended", "mild", "retries"}
-	for name, s := range situations {
-		c := plainlyBad(s.measures[0])
-		c.IsWritten = true
-		s.arrange(c, true)
-		if got := powerOf(judge(guards, c)); (got == rules.PowerAuto) != slices.Contains(answered, s.guard) {
-			t.Errorf("%s: got %s", name, got)
+	ofHarm := []string{"unfelt", "odd requests", "occasional restart", "mild", "retries"}
+	ofTime := []string{"ordinary", "start", "fading", "brief", "late", "ended"}
+	for hasClock, answered := range map[bool][]string{false: ofHarm, true: slices.Concat(ofHarm, ofTime)} {
+		for name, s := range situations {
+			c := plainlyBad(s.measures[0])
+			c.IsWritten, c.HasOwnClock = true, hasClock
+			s.arrange(c, true)
+			got := powerOf(judge(guards, c))
+			if (got == rules.PowerAuto) != slices.Contains(answered, s.guard) {
+				t.Errorf("%s, with a clock: %t: got %s", name, hasClock, got)
+			}
 		}
 	}
 }
@@ -288,7 +292,7 @@ func TestEveryWaitEndsWhenItSays(t *testing.T) {
 			continue
 		}
 		c.At = Weigh(c).Limits[0].Until
-		if got := powerOf(judge(guards, c)); got != rules.PowerAuto || c.At.Sub(c.Since) > 10*time.Minute {
+		if got := powerOf(judge(guards, c)); got != rules.PowerAuto || c.At.Sub(c.Since) > pick(s.guard == "fading", 15*time.Minute, 10*time.Minute) {
 			t.Errorf("%s: got %s after %s", name, got, c.At.Sub(c.Since))
 		}
 	}

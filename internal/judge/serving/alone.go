@@ -99,9 +99,9 @@ func (g *gauge) isAboutAsBad(now, before picture.Level) bool {
 
 // fitSinceStart shows a cold start that no earlier one has announced.
 func (t *Trial) fitSinceStart(g *gauge) course.Line {
-	s := course.Series{Measure: g.Measure, Usual: g.healthy.Mean(), Minute: t.x.Minute}
-	for _, step := range t.x.since(t.x.movedAt) {
-		s.Points = append(s.Points, course.Point{Level: g.of(&step.target), Span: t.x.Interval})
+	var f course.Fit
+	for _, s := range t.x.since(t.x.movedAt) {
+		f.Add(float64(s.at.Sub(t.x.movedAt))/float64(t.x.Minute), g.of(&s.target))
 	}
-	return s.FitLine()
+	return f.Line(g.Measure, g.healthy.Mean())
 }
