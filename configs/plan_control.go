@@ -6,7 +6,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/control"
-	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -37,8 +36,8 @@ func (l *planLoader) startsControlUnasked(t strict.Table, r rules.RollbackSpec) 
 	p := &l.resolvedPlan
 	options, canStart := l.daemonConfig.Executors[r.ExecutorName].Options.(control.Options)
 	isReversible := r.IsDeploymentReversible != nil && *r.IsDeploymentReversible
-	hasOwnClock := p.WaitIfUnsure != nil || slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return permit.IsCompared(s) && s.HasOwnClock() })
-	isEnforced := slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return permit.IsCompared(s) && s.EnforcementMode == rules.ModeEnforce })
+	hasOwnClock := p.WaitIfUnsure != nil || slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return s.JudgesRequests() && s.HasOwnClock() })
+	isEnforced := slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool { return s.JudgesRequests() && s.EnforcementMode == rules.ModeEnforce })
 	return canStart && options.CheckControlOptions() == nil && isReversible && isEnforced && !hasOwnClock && p.SeriesSelection.TellsVersionsApart()
 }
 

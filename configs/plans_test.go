@@ -62,6 +62,7 @@ func TestPlanDefaults(t *testing.T) {
 		SeriesSelection:          rules.SeriesSelection{RouteLabels: p.SeriesSelection.RouteLabels, UsualProbes: p.SeriesSelection.UsualProbes},
 		NotificationChannels:     rules.NotificationChannels{ChatChannels: []string{"log"}},
 		UnattendedRollbackBudget: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 2, Period: minutesToDuration(24 * 60)},
+		IsBudgetFuse:             true,
 		Rules: []rules.RuleSpec{{
 			Name: "error-rate", Kind: "error-rate", Severity: rules.SeverityCritical, EnforcementMode: rules.ModeNotify, EvaluationMethod: "threshold",
 			Window: minutesToDuration(5), WarmUpDuration: minutesToDuration(1), MaxDecides: true, Options: p.Rules[0].Options,

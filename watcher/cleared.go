@@ -83,7 +83,7 @@ func (l Ledger) hasProvenItselfAgain(w *Watch, seen target.Watch) bool {
 func (v WatchView) DescribeDoubtOfBlame() string {
 	switch {
 	case v.IsCleared:
-		return fmt.Sprintf("%s is cleared: %s had the problem too. So the cause lies elsewhere, or in something that %[1]s left behind.", v.Version, v.RollbackTarget)
+		return fmt.Sprintf("%s had the problem too, so %s may not be the cause, and is cleared. The cause lies elsewhere, or in something that %[2]s left behind.", v.RollbackTarget, v.Version)
 	case v.Recovery.UnlessWorse(v.IsWorse) == serving.Unchanged:
 		return fmt.Sprintf("The rollback didn't help, so %s may not be the cause. The cause is elsewhere, or %[1]s changed something that both versions use.", v.Version)
 	}

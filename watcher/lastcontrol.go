@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/control/permit"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -46,7 +47,7 @@ func (w *Watch) withControlAwaited(evaluations []rules.Evaluation, now time.Time
 	for i := range evaluations {
 		e := &evaluations[i]
 		if e.Verdict == rules.VerdictBreached && e.MaxPower == rules.PowerAuto && (e.Control.IsAwaited || e.Control.IsWanted) {
-			e.LimitPower(rules.PowerAsk, "The rollback waits for the control's result.")
+			guard.Doubt{Name: guard.AwaitedControl, Reason: "The rollback waits for the control's result."}.Limit(e)
 			e.AutoRollbackExpectedAt = until
 		}
 	}

@@ -39,7 +39,7 @@ func TestSeedsOfAnotherMillionArePrintedWithTheirTotals(t *testing.T) {
 	var out strings.Builder
 	err := printSeeds(seeds, &out)
 	got := strings.Join(strings.Fields(out.String()), " ")
-	for _, want := range []string{" 2100000 |", "days 2000000 |", "bad passed 3"} {
+	for _, want := range []string{" 2100000 |", "days 2000000 |", "README days 2000000 |", "bad passed 5"} {
 		if err != nil || !strings.Contains(got, want) {
 			t.Errorf("no %q in %q: %v", want, got, err)
 		}

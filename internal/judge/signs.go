@@ -47,7 +47,7 @@ func (s signs) has(sign rules.Sign) bool {
 }
 
 // JudgesRequests is true for errors and latency.
-func (r *Rule) JudgesRequests() bool { return r.Kind == "error-rate" || r.Kind == "latency" }
+func (r *Rule) JudgesRequests() bool { return rules.RuleSpec{Kind: r.Kind}.JudgesRequests() }
 
 // doubtFallenCounters is needed because a counter that falls counts with its whole value, which is only right after a restart.
 func (s signs) doubtFallenCounters() {

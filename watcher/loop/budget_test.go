@@ -70,7 +70,7 @@ func TestRollbackBudgetIsChargedBeforeRollbackAndSurvivesRestart(t *testing.T) {
 		}
 		s.castVoteAndCheckError("ben", authority.ChoiceRollBack, nil)
 		s.advanceFakeTime(15 * time.Minute)
-		if got := s.lastOutcomeOfCheckout(); got != watcher.OutcomeRolledBack || len(s.budgetCharges()) != 2 {
+		if got := s.lastOutcomeOfCheckout(); got != watcher.OutcomeRolledBack || len(s.budgetCharges()) != 1 {
 			t.Errorf("outcome after the vote: %q, charges: %+v", got, s.budgetCharges())
 		}
 		s.advanceFakeTime(24 * time.Hour)
@@ -81,6 +81,35 @@ func TestRollbackBudgetIsChargedBeforeRollbackAndSurvivesRestart(t *testing.T) {
 			t.Errorf("rulings a day later: %q", got)
 		}
 	})
+}
+
+func TestFuseCountsOnlyRollbacksThatHaveNotHelped(t *testing.T) {
+	t.Parallel()
+	for want, alsoBad := range map[string][]string{"decided auto": nil, "ruled ask": {"2.3.9"}} {
+		service := &fakeServiceAndPrometheus{badVersions: []string{"2.4.0", "2.5.0"}}
+		plan := watchertest.NewPlan(withAutoRollbackElseVoting, withOneUnattendedRollbackPerDay, func(p *rules.Plan) { p.IsBudgetFuse = true })
+		runOwnerTest(t, service, plan, func(s *ownerHarness) {
+			s.deployAndPass("2.3.9")
+			service.badVersions = append(service.badVersions, alsoBad...)
+			s.deployAndAnnounce("2.4.0")
+			s.advanceFakeTime(20 * time.Minute)
+			isTold := func(e watcher.Entry) bool {
+				return e.RollbackDecision != nil && strings.Contains(e.RollbackDecision.BudgetText, "is used up")
+			}
+			if !slices.ContainsFunc(s.journal.entries, isTold) {
+				t.Error("no decision says that it has used up the budget")
+			}
+			s.replicas[0].stopAndWait()
+			s.replicas = nil
+			s.startReplica("b")
+			from := s.journal.entryCount()
+			s.deployAndAnnounce("2.5.0")
+			s.advanceFakeTime(2 * time.Minute)
+			if got := s.rulingSummariesSince(from); !slices.Equal(got, []string{want}) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
 }
 
 func TestRollbackIsNotBlockedByItsOwnBudgetCharge(t *testing.T) {

@@ -214,7 +214,7 @@ func explainWorsening(m *actions.Message, lane rules.LaneID, next string) []stri
 }
 
 func describeClearing(version string) string {
-	return "You can deploy " + version + " here again. Until it has passed, it counts as rolled back in other environments."
+	return version + " is no longer quarantined here, so you can deploy it again. Until it has passed, it counts as rolled back in other environments."
 }
 
 func describeHowToClear(m *actions.Message) string {

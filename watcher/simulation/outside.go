@@ -32,15 +32,18 @@ func (PretendRollbackRunner) QueryLiveVersion(_ context.Context, _ rules.Rollbac
 }
 
 // pretendStarter also starts and stops controls, at once.
-type pretendStarter struct{ PretendRollbackRunner }
+type pretendStarter struct {
+	PretendRollbackRunner
+	start func(control.Order) error
+}
 
 func (s pretendStarter) FindControlStarter(rules.RollbackSpec, actions.RollbackSubject) (control.Starter, error) {
 	return s, nil
 }
 
-func (pretendStarter) CheckControl(context.Context) error                { return nil }
-func (pretendStarter) StartControl(context.Context, control.Order) error { return nil }
-func (pretendStarter) StopControl(context.Context, control.Order) error  { return nil }
+func (pretendStarter) CheckControl(context.Context) error                      { return nil }
+func (s pretendStarter) StartControl(_ context.Context, o control.Order) error { return s.start(o) }
+func (pretendStarter) StopControl(context.Context, control.Order) error        { return nil }
 
 // memoryJournal has one writer, and keeps of each lane only what a restart reads.
 type memoryJournal struct {

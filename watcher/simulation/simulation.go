@@ -14,6 +14,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -34,8 +35,8 @@ type Config struct {
 	LooksLater bool
 	// FollowsUp lets it go on reading after a rollback, and after a watch with too little traffic.
 	FollowsUp bool
-	// StartsControls pretends to, where plans ask for that. The Sampler has to show their requests.
-	StartsControls bool
+	// StartControl answers for the executor; nil: it can't. The Sampler has to show a control's requests.
+	StartControl func(control.Order) error
 	// LogChannels never confirm a delivery, so they start no deadline. All other channels confirm at once.
 	LogChannels []string
 	// ChatFilters are by channel. Without one, a chat gets all messages.
@@ -87,8 +88,8 @@ func (s *Simulation) Restart(ctx context.Context) error {
 func (s *Simulation) startLoop(ctx context.Context) (err error) {
 	c := s.config
 	var runner loop.RollbackRunner = PretendRollbackRunner{}
-	if c.StartsControls {
-		runner = pretendStarter{}
+	if c.StartControl != nil {
+		runner = pretendStarter{start: c.StartControl}
 	}
 	if platform, isPlatform := c.Sampler.(loop.RollbackRunner); isPlatform {
 		runner = platform

@@ -22,13 +22,10 @@ func MayStart(plan *rules.Plan, strategy rules.DeploymentStrategy) bool {
 	return rollback.StartsControl || rollback.ControlsBeforeRollback
 }
 
-// IsCompared reports whether a control can answer for the rule.
-func IsCompared(rule rules.RuleSpec) bool { return rule.Kind == "error-rate" || rule.Kind == "latency" }
-
 // FindObstacle says why none may run for any rule, in sentences, or returns "".
 func FindObstacle(in authority.RulingInput) (obstacle string) {
 	for _, spec := range in.Plan.Rules {
-		if !IsCompared(spec) {
+		if !spec.JudgesRequests() {
 			continue
 		}
 		ofRule := FindObstacleFor(in, spec.Name)

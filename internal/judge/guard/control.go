@@ -15,7 +15,7 @@ func controlSuffers(c *Case) *Limit {
 		return nil
 	}
 	if c.Control.IsOutdated || !c.Course.EndedAt.IsZero() {
-		return limit(Ask, "Earlier: %s", DescribeControl(c.Control, c.Counter))
+		return limit(Ask, "Earlier, the control was in trouble too.")
 	}
 	if beganBefore(c) != nil {
 		return limit(Ask, "%s", DescribeControl(c.Control, c.Counter))

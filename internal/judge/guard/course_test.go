@@ -69,15 +69,14 @@ func TestAFaultOfTheVersionIsSoonWithoutExcuse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			mostByChance := seeds / 20 // a line through few requests may seem to fall for some minutes more
 			for seed := range testsize.Seeds(uint64(seeds)) {
 				w := drawWorld(seed, c.story)
 				w.pace = c.pace
-				var got []string
-				for _, claim := range w.claims(c.from, c.from+2*minute) {
-					got = guardsOf(claim)
-					if got == nil {
-						break
-					}
+				got := findLastingExcuses(w, c.from, c.from+2*minute)
+				if slices.Equal(got, []string{"fading"}) && mostByChance > 0 {
+					mostByChance--
+					got = findLastingExcuses(w, c.from, c.from+6*minute)
 				}
 				if got != nil {
 					t.Errorf("seed %d (%s): still excused by %q", seed, w, got)
@@ -85,6 +84,16 @@ func TestAFaultOfTheVersionIsSoonWithoutExcuse(t *testing.T) {
 			}
 		})
 	}
+}
+
+// findLastingExcuses returns nil if there is a moment without any.
+func findLastingExcuses(w *world, from, to time.Duration) (last []string) {
+	for _, claim := range w.claims(from, to) {
+		if last = guardsOf(claim); last == nil {
+			break
+		}
+	}
+	return last
 }
 
 func TestNoUsualShareIsNamedWithoutAPast(t *testing.T) {

@@ -58,6 +58,7 @@ var guards = []Guard{
 	{Name: WeakSign, Proof: "life/alerts: a new alert asks, and silence keeps"},
 	{Name: FormerLimit, Proof: "a released store"},
 	{Name: AfterBake, Proof: "aftermath 10"},
+	{Name: AwaitedControl, Proof: "control/unasked: one that can't answer holds the rollback for two minutes"},
 
 	// Limits: do users suffer?
 	{Name: "unfelt", limit: unfelt, topic: aboutUnfelt, Proof: "release 100315"},
@@ -109,7 +110,7 @@ var guards = []Guard{
 	{Name: "may be evicted", limit: mayBeEvicted, topic: aboutUndecided, Proof: "life/instances: two instances that die are asked about, and rolled back if they stay listed"},
 	{Name: "may be draining", limit: mayBeDraining, topic: aboutUndecided, Proof: "life/proxy: each backend that a slow rollout ends loses some requests"},
 	{Name: "may be of bad version", limit: mayBeOfBadVersion, topic: aboutUndecided, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},
-	{Name: "control may be cold", limit: controlMayBeCold, topic: aboutUndecided, Proof: "control/stories: an outage from the start stays"},
+	{Name: "control may be cold", limit: controlMayBeCold, topic: aboutUndecided, Proof: "control/stories: an outage from the third minute stays"},
 	{Name: "unproven", limit: unproven, topic: aboutUndecided, Proof: "proofs/durations: beside a harmless shift, a small route is slow for a minute"},
 }
 

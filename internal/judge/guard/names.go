@@ -37,6 +37,7 @@ const (
 	WeakSign       Name = "weak sign"       // it has harmless causes too
 	FormerLimit    Name = "former limit"    // the rule couldn't roll back when an earlier release stored its plan
 	AfterBake      Name = "after the bake"  // a watch that ran in time would have been over
+	AwaitedControl Name = "awaited control" // it has started just before the rollback, and may yet show an outage
 )
 
 var interceptor atomic.Pointer[func(Name) bool]

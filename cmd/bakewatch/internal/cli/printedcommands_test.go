@@ -111,6 +111,10 @@ func (m moment) run(t *testing.T, command string) (output string, code int) {
 	case "wait", "check":
 		args = append(args, "--help")
 	}
+	return m.runAsWritten(t, args...)
+}
+
+func (m moment) runAsWritten(t *testing.T, args ...string) (output string, code int) {
 	synctest.Test(t, func(t *testing.T) {
 		var printed bytes.Buffer
 		p := NewProgram(strings.NewReader(""), &printed, &printed)

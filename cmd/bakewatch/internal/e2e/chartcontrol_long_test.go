@@ -13,8 +13,10 @@ func TestChartGrantsAControlsRightsWithItsSwitch(t *testing.T) {
 	for kind, values := range map[string]string{"Role": leastValues, "ClusterRole": "image: a\nclusterWide: true\n"} {
 		want := append(listRights(renderChart(t, values, kind)), added...)
 		slices.Sort(want)
-		if got := listRights(renderChart(t, values+"rbac: {control: true}", kind)); !slices.Equal(got, want) {
-			t.Errorf("%s: got %q, want %q", kind, got, want)
+		for more, isGranted := range map[string]bool{"rbac: {control: true}": true, "mode: enforce": true, "mode: enforce\ncontrol: false": false} {
+			if got := listRights(renderChart(t, values+more, kind)); slices.Equal(got, want) != isGranted {
+				t.Errorf("%s with %s: got %q", kind, more, got)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package draw
 import (
 	"cmp"
 	"context"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"slices"
 	"time"
 
@@ -55,7 +56,7 @@ func (w *world) watch(ctx context.Context, sampler rules.Sampler, planLines stri
 	}
 	daemon, err := simulation.New(ctx, simulation.Config{
 		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{sampler, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
-		StartsControls: true, RollbackEndsAt: w.findRollbackEnd, OnMessage: result.recordMessage,
+		StartControl: func(control.Order) error { return nil }, RollbackEndsAt: w.findRollbackEnd, OnMessage: result.recordMessage,
 		OnEntry: func(entries []watcher.Entry) {
 			result.recordEntry(entries)
 			if s, isStage := sampler.(*stage); isStage {

@@ -39,8 +39,9 @@ spec: {accessModes: [ReadWriteMany]}
 ---
 spec: {workloadRef: {kind: Deployment, name: other}}`
 
+const allowed = "<nil>"
+
 func TestWhatTheSpecShowsIsRefused(t *testing.T) {
-	const allowed = "<nil>"
 	for name, c := range map[string]struct{ old, new, want string }{
 		"the usual":             {"", "", allowed},
 		"an undeclared port":    {"targetPort: http", "targetPort: 9000", allowed},
@@ -63,13 +64,33 @@ func TestWhatTheSpecShowsIsRefused(t *testing.T) {
 		"a Rollout's template":  {"name: other", "name: web", "Argo Rollouts"},
 		"Flagger's primary":     {"name: web", "name: web-primary, ownerReferences: [{kind: Canary, controller: true}]", "Flagger"},
 	} {
-		var objects []unstructured.Unstructured
-		for text := range strings.SplitSeq(strings.Replace(fitting, c.old, c.new, 1), "---") {
-			objects = append(objects, *parse(text))
-		}
-		s := Situation{Deployment: workload.Workload{Kind: workload.Deployment, Unstructured: &objects[0]}, Services: objects[2:3], Claims: objects[3:4], Rollouts: objects[4:]}
-		if got := fmt.Sprint(s.Check(objects[1].Object)); !strings.Contains(got, c.want) {
+		if got := checkObjects(strings.Replace(fitting, c.old, c.new, 1), false); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
+}
+
+func TestOnlyTheKeyAllowsAPodBesideOneThatMayRelyOnBeingAlone(t *testing.T) {
+	twoPods := strings.Replace(fitting, "replicas: 1", "replicas: 2", 1)
+	for objects, want := range map[string]string{
+		twoPods: allowed,
+		fitting: "a single pod",
+		strings.Replace(twoPods, "persistentVolumeClaim: {claimName: files}", "hostPath: {path: /data}", 1): "hostPath",
+	} {
+		if asked, unasked := checkObjects(objects, false), checkObjects(objects, true); asked != allowed || !strings.Contains(unasked, want) {
+			t.Errorf("want %s: got %s with the key, and %s without", want, asked, unasked)
+		}
+	}
+}
+
+func checkObjects(texts string, isUnasked bool) string {
+	var objects []unstructured.Unstructured
+	for text := range strings.SplitSeq(texts, "---") {
+		objects = append(objects, *parse(text))
+	}
+	s := Situation{
+		Deployment: workload.Workload{Kind: workload.Deployment, Unstructured: &objects[0]},
+		Services:   objects[2:3], Claims: objects[3:4], Rollouts: objects[4:], IsUnasked: isUnasked,
+	}
+	return fmt.Sprint(s.Check(objects[1].Object))
 }

@@ -188,6 +188,9 @@ func (b *Tracker) Charge(ctx context.Context, l *watcher.Lane, decided watcher.E
 func (b *Tracker) Credit(ctx context.Context, l *watcher.Lane) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if !b.Limit().IsFuse && !l.OpenWatch.Plan.IsBudgetFuse {
+		return
+	}
 	credit := watcher.RollbackBudgetCharge{Lane: l.ID, WatchSeq: l.OpenWatch.Seq, HasHelped: true}
 	isCredit := func(e watcher.Entry) bool { return *e.BudgetCharge == credit }
 	for range maxAppends {

@@ -12,6 +12,14 @@ const controlRunning, controlUnanswered control.Result = "running", "unanswered"
 
 var controlStates = []control.Result{controlRunning, control.Fine, control.AsBad, control.Worse, control.Broken, control.Failed, controlUnanswered}
 
+// startControl refuses one that neither the plan nor the test speaks of.
+func (r *testRun) startControl(o control.Order) error {
+	if o.IsUnasked && len(r.controlLoad.series) == 0 {
+		return control.ErrRefused
+	}
+	return nil
+}
+
 // followControl lets the series of "load … as control" begin with each control, and end with it.
 func (r *testRun) followControl(e watcher.Entry) {
 	run, w := e.Control.Run, r.watchesByLane[e.Lane]
@@ -32,10 +40,11 @@ func (r *testRun) followControl(e watcher.Entry) {
 // checkControl is about the last one of the current watch; empty: it must have had none.
 func (r *testRun) checkControl(want control.Result) error {
 	run, got := r.currentWatch().control, controlRunning
+	hadNone := run.Key == "" || !run.IsWorthTelling()
 	switch {
-	case run.Key == "" && want == "":
+	case hadNone && want == "":
 		return nil
-	case run.Key == "":
+	case hadNone:
 		return unmetExpectationError("no control was started")
 	case run.HasEnded():
 		got = cmp.Or(run.Result, controlUnanswered)

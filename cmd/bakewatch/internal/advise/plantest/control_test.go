@@ -12,7 +12,7 @@ import (
 const controlConfig = "testdata/control/bakewatch.toml"
 
 func TestControlsAndTheQuickPace(t *testing.T) {
-	for _, name := range []string{"stories", "changes", "more-rules", "no-voters", "threshold", "quick", "refusals"} {
+	for _, name := range []string{"stories", "changes", "more-rules", "no-voters", "threshold", "quick", "unasked", "refusals"} {
 		t.Run(name, func(t *testing.T) {
 			runInParallel(t, false)
 			requireScriptPasses(t, controlConfig, "testdata/control/"+name+".plantest")

@@ -30,11 +30,6 @@ func TestRollbackIsAnExperiment(t *testing.T) {
 			processes: rollsBackTo(runs("1.0", 6, never, failingBy(0.05))),
 			script:    isBackAtSeven + "advance 7m\nexpect no message \"may not be the cause\"\nexpect message \"Before the rollback: 20%. Usual: 0.2%\" to=pager" + hasNotRecovered,
 		},
-		"it doesn't help": {
-			processes: rollsBackTo(runs("1.0", 6, never, failingBy(0.2).during(0, 14))),
-			script: isBackAtSeven + "advance 3m30s\nexpect message \"1.1 may not be the cause\" to=pager" + hasNotRecovered +
-				"advance 3m\nexpect no message topic=trouble-over\nadvance 8m\nexpect message \"bakewatch false-alarm\" topic=trouble-over to=chat",
-		},
 		"the target refuses its users": {
 			processes: rollsBackTo(runs("1.0", 6, never, refusingBy(0.5))),
 			script:    isBackAtSeven + "advance 4m\nexpect message \"refused or redirected\" topic=verified to=pager" + hasNotRecovered,

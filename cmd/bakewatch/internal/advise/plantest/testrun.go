@@ -102,7 +102,7 @@ func (r *testRun) startSimulation(archive *embedded.Archive, test *Test, looksLa
 	r.past = sampler.past
 	r.simulation, err = simulation.New(r.ctx, simulation.Config{
 		Start: r.start, Plans: r.plans, Sampler: sampler, BuildRules: r.buildRules, OverallBudget: r.overallBudget, LogChannels: r.logChannels,
-		LooksLater: looksLater, FollowsUp: true, StartsControls: true, ChatFilters: r.chatFilters,
+		LooksLater: looksLater, FollowsUp: true, StartControl: r.startControl, ChatFilters: r.chatFilters,
 		OnEntry: func(entries []watcher.Entry) { r.recordEntry(entries[len(entries)-1]) },
 		OnMessage: func(channel string, m actions.Message) {
 			if r.onMessage != nil {
