@@ -51,10 +51,14 @@ func TestRoutesAreJudgedOneByOne(t *testing.T) {
 		change        func(*routeWorld)
 		want, says    string
 	}{
-		"a small dead route":                         {newShop(0), newShop(1), nil, rollsBack, "It never failed before. All other routes are fine. The errors are NoCard (new). In all: "},
-		"a plan that judges only the sum":            {newShop(0), newShop(1), func(w *routeWorld) { w.config.Settings.JudgesRoutes = false }, passes, ""},
-		"a route that works in the control":          {newShop(0), newShop(1), func(w *routeWorld) { w.control = changeAt(0, nil, newShop(0)) }, rollsBack, "POST /pay fails 100% ("},
-		"a route that fails in the control too":      {newShop(0), newShop(1), func(w *routeWorld) { w.control = w.service }, waits, "may have the same regression"},
+		"a small dead route":                    {newShop(0), newShop(1), nil, rollsBack, "It never failed before. All other routes are fine. The errors are NoCard (new). In all: "},
+		"a plan that judges only the sum":       {newShop(0), newShop(1), func(w *routeWorld) { w.config.Settings.JudgesRoutes = false }, passes, ""},
+		"a route that works in the control":     {newShop(0), newShop(1), func(w *routeWorld) { w.control = changeAt(0, nil, newShop(0)) }, rollsBack, "POST /pay fails 100% ("},
+		"a route that fails in the control too": {newShop(0), newShop(1), func(w *routeWorld) { w.control = w.service }, rollsBack, ""},
+		"the same, from the third minute": {nil, nil, func(w *routeWorld) {
+			w.service = changeAt(2*time.Minute, newShop(0), newShop(1))
+			w.control = w.service
+		}, waits, "may have the same regression"},
 		"a route that always failed":                 {newShop(1), newShop(1), nil, passes, ""},
 		"a route that broke before":                  {nil, nil, func(w *routeWorld) { w.service = changeAt(-9*time.Minute, newShop(0), newShop(1)) }, passes, ""},
 		"a cache takes the good requests":            {[]route{newRoute("/a", 100, 0.02)}, []route{newRoute("/a", 25, 0.08)}, nil, asks, ""},

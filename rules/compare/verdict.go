@@ -138,5 +138,5 @@ func (e *evidence) IsHeldByControl() bool {
 		return false
 	}
 	f := e.judge.Finding()
-	return f.IsOnHold && slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.IsAffected })
+	return f.IsOnHold && slices.ContainsFunc(f.Controls, eprocess.ControlFinding.SharesTrouble)
 }

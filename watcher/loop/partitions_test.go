@@ -160,7 +160,7 @@ func TestPartitionsRollBackInASharedOutageOnlyWhatOneDaemonWould(t *testing.T) {
 		"two watches fail":              {watched: all, failing: all[:2]},
 		"the others aren't watched":     {watched: all[:1], failing: all},
 		"only the new version fails":    {watched: all, failing: all[:1], wantRolledBack: all[:1]},
-		"one unwatched service fails":   {watched: all[:1], failing: all[:2], wantRolledBack: all[:1]},
+		"one unwatched service fails":   {watched: all[:1], failing: all[:2]},
 		"its unwatched dependents fail": {watched: all[:1], failing: all, dependsOnByService: map[string][]string{"payment": {"checkout"}, "cart": {"payment"}, "search": {"checkout"}}, wantRolledBack: all[:1]},
 	} {
 		for _, partitionOfOthers := range []string{"a", "b"} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/paging"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -36,7 +37,7 @@ type News struct {
 func ReadNews(history []watcher.Entry, m actions.Message) News {
 	e := history[len(history)-1]
 	return News{
-		Message: m, Seq: e.Seq, problems: listProblems(e, m, hasChat(history)), namespace: findNamespace(history),
+		Message: m, Seq: e.Seq, problems: listProblems(history, m), namespace: findNamespace(history),
 		isCandidate: e.Kind == watcher.EntryCandidatePrepared,
 		isOutage:    e.Kind == watcher.EntryRollbackDecided && isMajorOutage(history),
 		endsWatch:   e.Kind == watcher.EntryWatchClosed,
@@ -115,11 +116,14 @@ func hasChat(history []watcher.Entry) bool {
 }
 
 // listProblems trusts that a page is news if the plan has a chat, which gets all else.
-func listProblems(e watcher.Entry, m actions.Message, hasChat bool) []string {
+func listProblems(history []watcher.Entry, m actions.Message) []string {
+	e := history[len(history)-1]
 	problem, isListed := problemsByTopic[e.NoteTopic]
 	isBreach := e.Kind == watcher.EntryRulingChanged && e.Ruling.DecidingRuleName != ""
-	isNews := hasChat && m.Audience == actions.AudiencePage && m.Level != actions.LevelInfo
+	isNews := hasChat(history) && m.Audience == actions.AudiencePage && m.Level != actions.LevelInfo
 	switch {
+	case e.TellsOfControl && didControlFailToo(history): // it says more about the open page's problem
+		problem = ""
 	case isBreach && isComing(e.Ruling):
 		problem = describeComingRollback(e.Ruling.DecidingRuleName)
 	case isNews && (isBreach || e.Kind == watcher.EntryWatchClosed):
@@ -141,6 +145,15 @@ func listProblems(e watcher.Entry, m actions.Message, hasChat bool) []string {
 		return nil
 	}
 	return []string{problem}
+}
+
+func didControlFailToo(history []watcher.Entry) bool {
+	for _, e := range slices.Backward(history) {
+		if e.Control != nil {
+			return e.Control.Result == control.AsBad
+		}
+	}
+	return false
 }
 
 // describeTask says what a ruling wants of people. Figures and reasons are no part of that.

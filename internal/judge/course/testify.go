@@ -125,7 +125,8 @@ func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c Course
 		first = earlier
 	}
 	c.FirstAt = v.periods[first.begin].from
-	c.BeganAtOnce = v.periods[:first.begin].served(v.ofNew()).span() < v.minute/2
+	isBlurred := v.periods[first.begin:first.begin+1].span() > max(v.minute, v.interval) // it may have begun anywhere in that period
+	c.BeganAtOnce = !isBlurred && v.periods[:first.begin].served(v.ofNew()).span() < v.minute/2
 	for _, earlier := range before {
 		if v.periods[:earlier.begin].served(v.ofNew()).span() <= v.minute {
 			c.FirstStart = v.periods[earlier.begin:earlier.end].span()

@@ -50,7 +50,7 @@ func (s *Split) Findings(c Context) (all []Finding) {
 		f := Finding{split: s, part: p}
 		if p.isAboveNull() {
 			f.Finding = p.judge.Finding()
-			c.IsShared = c.IsShared || slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.IsAffected })
+			c.IsShared = c.IsShared || slices.ContainsFunc(f.Controls, eprocess.ControlFinding.SharesTrouble)
 		}
 		all, excess, requests = append(all, f), excess+p.excess(), requests+p.counts(0).Total
 	}

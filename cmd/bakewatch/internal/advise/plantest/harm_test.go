@@ -129,12 +129,13 @@ func TestRouteThatFailedOnTheOldVersionTooStaysExcusedOnceThatIsGone(t *testing.
 		return `load 15s from -30m
   http_requests_total{job="shop", version="1.0", path="/list", code="200"} 0+1440x148 stale
   http_requests_total{job="shop", version="1.0", path="/list", code="500"} 0+60x148 stale
-  http_requests_total{job="shop", version="1.0", path="/pay", code="200"} 0+10x120 1200x27 stale
+  http_requests_total{job="shop", version="1.0", path="/pay", code="200"} 0+10x128 1280x19 stale
 load 15s
-  http_requests_total{job="shop", version="1.0", path="/pay", code="500"} 0+10x28 stale
+  http_requests_total{job="shop", version="1.0", path="/pay", code="500"} 0x7 0+10x20 stale
   http_requests_total{job="shop", version="1.1", path="/list", code="200"} 0+1440x120
   http_requests_total{job="shop", version="1.1", path="/list", code="500"} 0+60x120
-  http_requests_total{job="shop", version="1.1", path="/pay", code="500"} 0+10x120
+  http_requests_total{job="shop", version="1.1", path="/pay", code="200"} 0+10x8 80x111
+  http_requests_total{job="shop", version="1.1", path="/pay", code="500"} 0x7 0+10x112
 announce 1.1 by=eve
 advance 25m
 expect no rollback

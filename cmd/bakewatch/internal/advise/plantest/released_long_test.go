@@ -54,6 +54,17 @@ var changedResults = map[string][]string{
 		"as bad as the last hour",
 		"late errors ask at once, and go back after ten minutes",
 	},
+	"Late trouble is rolled back after five minutes": {
+		"failures on top of the successful responses",
+		"late errors",
+		"lesser trouble gets ten, and its page names the setting",
+	},
+	"If both versions fail from the release's first request": {
+		"a canary breaks what both versions use",
+		"an even older version fails on the same route",
+		"an outage from the start stays",
+		"the previous version fails on the same route",
+	},
 	"`new_rules` other than": {"mean.plantest"}, // its config file is refused
 }
 

@@ -53,7 +53,7 @@ func TestWrittenWindowDecidesWhenALimitIsBroken(t *testing.T) {
   http_requests_total{job="shop", version="1.1", code="500"} 0x6 120+120x2 360x10
 `
 	for keys, want := range map[string]string{"": passesCalmly, ", window = '1m'": rollsBack, ", window = '5m'": passesCalmly} {
-		requirePass(t, withRule("kind = 'error-rate', max = '5%', compare_to = []"+keys), series+want)
+		requirePass(t, "wait_if_unsure = '0s'\n"+withRule("kind = 'error-rate', max = '5%', compare_to = []"+keys), series+want)
 	}
 }
 
