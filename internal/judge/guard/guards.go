@@ -41,8 +41,8 @@ var guards = []Guard{
 	{Name: "barely warm", hold: barelyWarm, Proof: "proofs/durations: a slow start ends a minute after the warm-up"},
 
 	// Waits: has a test seen enough? See wait.go.
-	{Name: "usual blip", wait: usualBlip, Proof: "life/gaps: the usual gap pages no one"},
-	{Name: "in the warm-up", wait: inWarmUp, Proof: "life/guards-of-time: a first cold start fades"},
+	{Name: "usual blip", wait: usualBlip, Proof: "life/guards-of-time: a burst like those of the last hours pages no one"},
+	{Name: "in the warm-up", wait: inWarmUp, Proof: "life/guards-of-time: a first cold start fails too much to count as fading"},
 	{Name: "too brief", wait: tooBrief, Proof: "proofs/short-warm-up: errors end after two minutes"},
 	{Name: "brief slowdown", wait: briefSlowdown, Proof: "proofs/durations: a canary is slow for four minutes"},
 	{Name: "small harm", wait: smallHarm, Proof: "life/quiet: a bad start of four minutes stays"},

@@ -236,7 +236,7 @@ func loadRose(c *Case) *Limit {
 	roseFirst := lead > minute
 	switch {
 	case c.CameWithVersion(): // if the old version bore the load, that is not what has changed
-		hasOldBorneIt := lead > minute && !c.Scale().Suffers(c.Old.Level)
+		hasOldBorneIt := lead > minute && !c.doOldSuffer()
 		roseFirst = isNewDemand && lead >= -minute && !hasOldBorneIt
 	case isNewDemand, l.Now.Rate() >= mostTries*l.Usual:
 		roseFirst = lead >= -likeOnsetMinutes*minute

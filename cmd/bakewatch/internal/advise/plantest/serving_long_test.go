@@ -33,6 +33,7 @@ func TestOnlyHarmThatGoesOnCounts(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"a third attempt has a cold start": {
 			processes: []process{original, runs("1.1", 0, 2, failingBy(0.3)), runs("1.2", 2, 4, failingBy(0.3)), runs("1.3", 4, never, failingBy(0.06).during(4, 6.5))},
+			plan:      "pace = 'patient'", // at the quick one, such steady errors end the warm-up
 			script:    "advance 2m\nannounce 1.2 by=eve\nadvance 2m\nannounce 1.3 by=eve\nadvance 8m\nexpect no rollback",
 		},
 		"a neighbor recovers": {
@@ -68,7 +69,7 @@ func TestHarmThatOutlastsADecision(t *testing.T) {
 		},
 		"the fix of what people kept changes nothing": {
 			processes: []process{original, runs("1.1", 0, 60, failingBy(0.04)), runs("1.2", 60, never, failingBy(0.04))}, plan: asksForFiveMinutes,
-			script: "advance 8m\nanswer ana keep\nadvance 52m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 9m\nexpect message \"Usual: 0.2%\" to=pager",
+			script: "advance 7m\nanswer ana keep\nadvance 53m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 9m\nexpect message \"Usual: 0.2%\" to=pager",
 		},
 		"nor does the fix after a rollback": {
 			processes: rollsBackTo(runs("1.0", 6, 60, failingBy(0.2)), runs("1.2", 60, never, failingBy(0.2))),
