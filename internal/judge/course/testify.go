@@ -111,6 +111,16 @@ func (v *view) lastMinutes(ps periods, of place) periods {
 	}
 }
 
+// beganAtOnce allows for first scrapes that have too few requests to show the trouble.
+func (v *view) beganAtOnce(e episode) bool {
+	isBlurred := v.periods[e.begin:e.begin+1].span() > max(v.minute, v.interval) // it may have begun anywhere in that period
+	before, of := v.periods[:e.begin].served(v.ofNew()), v.ofNew()
+	if v.isPart {
+		of = v.claimed
+	}
+	return !isBlurred && before.span() < v.minute/2 && !e.scale.IsFine(v.measure(before.sum(of)))
+}
+
 func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c Course) {
 	if v.hasEnded() {
 		c.EndedAt = v.trouble.end()
@@ -125,8 +135,7 @@ func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c Course
 		first = earlier
 	}
 	c.FirstAt = v.periods[first.begin].from
-	isBlurred := v.periods[first.begin:first.begin+1].span() > max(v.minute, v.interval) // it may have begun anywhere in that period
-	c.BeganAtOnce = !isBlurred && v.periods[:first.begin].served(v.ofNew()).span() < v.minute/2
+	c.BeganAtOnce = v.beganAtOnce(first)
 	for _, earlier := range before {
 		if v.periods[:earlier.begin].served(v.ofNew()).span() <= v.minute {
 			c.FirstStart = v.periods[earlier.begin:earlier.end].span()

@@ -227,8 +227,8 @@ func (s situation) requireLimit(t *testing.T, m picture.Measure, fits bool) {
 
 func TestALimitSaysHowBadAndOnlyAClockSaysWhen(t *testing.T) {
 	t.Parallel()
-	ofHarm := []string{"unfelt", "odd requests", "occasional restart", "mild", "retries"}
-	ofTime := []string{"ordinary", "start", "fading", "brief", "late", "ended"}
+	ofHarm := []string{"unfelt", "occasional restart", "mild", "retries"}
+	ofTime := []string{"odd requests", "ordinary", "start", "fading", "brief", "late", "ended"}
 	for hasClock, answered := range map[bool][]string{false: ofHarm, true: slices.Concat(ofHarm, ofTime)} {
 		for name, s := range situations {
 			c := plainlyBad(s.measures[0])

@@ -14,7 +14,7 @@ type topic struct {
 
 var (
 	aboutUnfelt        = topic{"unfelt", ofHarm}
-	aboutOddRequests   = topic{"odd requests", ofHarm}
+	aboutOddRequests   = topic{"odd requests", ofSender}
 	aboutRestart       = topic{"occasional restart", ofHarm}
 	aboutNoLoss        = topic{"no loss", ofLoss}
 	aboutMargin        = topic{"within the margin", ofLoss}
@@ -47,16 +47,17 @@ func (t topic) isIn(why *rules.Reasoning) bool {
 type question uint8
 
 const (
-	ofHarm  question = iota // do users suffer?
-	ofLoss                  // is the sign about their requests at all?
-	ofPlace                 // does something else suffer too, or only a part of the version?
-	ofTime                  // does its course point away from the version?
-	ofDoubt                 // will the cluster soon tell more?
+	ofHarm   question = iota // do users suffer?
+	ofSender                 // are the failing requests those of usual users?
+	ofLoss                   // is the sign about their requests at all?
+	ofPlace                  // does something else suffer too, or only a part of the version?
+	ofTime                   // does its course point away from the version?
+	ofDoubt                  // will the cluster soon tell more?
 )
 
-// isAnsweredByPlan leaves the question of time open under a mere limit.
+// isAnsweredByPlan lets a mere limit say how bad, and not whose fault.
 func (c *Case) isAnsweredByPlan(q question) bool {
-	return q == ofHarm && c.IsWritten || q == ofTime && c.HasOwnClock
+	return q == ofHarm && c.IsWritten || (q == ofTime || q == ofSender) && c.HasOwnClock
 }
 
-func (q question) isAboutUsers() bool { return q == ofHarm || q == ofLoss }
+func (q question) isAboutUsers() bool { return q == ofHarm || q == ofSender || q == ofLoss }

@@ -29,7 +29,7 @@ func (c *Case) inherit(list []Guard) (limits []Limit) {
 			continue
 		}
 		for _, l := range weighBy(list, &u).Limits {
-			if l.asks != ofHarm { // the claim has its own
+			if l.asks != ofHarm && l.asks != ofSender { // the claim has its own
 				limits = append(limits, l)
 			}
 		}
