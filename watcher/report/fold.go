@@ -168,7 +168,10 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
 		r.Phase, r.Outcome = watcher.PhaseClosed, cmp.Or(e.Outcome, watcher.OutcomeSuperseded)
 	}
-	r.IsCleared = r.IsCleared || e.IsCleared
+	if e.IsCleared {
+		r.IsCleared, r.isDegraded = true, false
+		r.DegradedFor, r.MayBeDegradedLonger = 0, false
+	}
 	r.correctDegradedTime()
 }
 

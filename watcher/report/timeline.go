@@ -29,7 +29,7 @@ func (r *Release) findHarm() rules.TimeRange {
 func (r *Release) correctDegradedTime() {
 	harm := r.findHarm()
 	// People may be quicker than any rule.
-	wasUndoneFirst := r.Remedy == RemedyRollback && r.DetectedAt.IsZero() && r.UncountedBreach == "" && !r.IsFalseAlarm
+	wasUndoneFirst := r.Remedy == RemedyRollback && r.DetectedAt.IsZero() && r.UncountedBreach == "" && !r.isExcused()
 	isBlamed := r.DegradedFor > 0 || wasUndoneFirst
 	if !r.timesByHarm || !isBlamed || r.isDegraded || harm.From.IsZero() || r.Totals.IsOpen() {
 		return

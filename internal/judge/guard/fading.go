@@ -1,9 +1,10 @@
 package guard
 
 import (
-	"github.com/bakewatch/bakewatch/internal/pace"
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/pace"
 )
 
 // fading waits for a start that gets better by itself, such as one with cold caches.

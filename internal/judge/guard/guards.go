@@ -18,7 +18,7 @@ var guards = []Guard{
 	{Name: Retrial, Proof: "life/ended-trouble: an outage across the end of the bake"},
 	{Name: EarlyCrashes, Proof: "life/instances: crashes at the start that have stopped pass"},
 	{Name: SeveralProcesses, Proof: "proofs/limit: three processes answer at one address, and had errors only at their start"},
-	{Name: LostInstance, Proof: "days 2000064"},
+	{Name: LostInstance, Proof: "proofs/instances-and-work: two instances are down briefly, one after the other"},
 	{Name: UsualExit, Proof: "cluster/only-pods: a worker exits after some jobs, as it always has"},
 	{Name: UsualAlert, Proof: "life/alerts: it flaps all week"},
 	{Name: BadStandby, Proof: "proofs/unlabelled: the bad version's instances keep crashing beside those of its fix"},

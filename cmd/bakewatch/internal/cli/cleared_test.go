@@ -25,7 +25,7 @@ func TestCommandsTellAClearedVersionFromABadOneAndFromOneThatPassed(t *testing.T
 		"list":   {"Rolled back, and cleared: 2.0", 0},
 	} {
 		output, code := journal.runAsWritten(t, strings.Fields(command)...)
-		if !strings.Contains(output, want.text) || strings.Contains(output, "Quarantined") || code != want.code {
+		if !strings.Contains(output, want.text) || strings.Contains(output, "Quarantined") || strings.Contains(output, "To try again") || code != want.code {
 			t.Errorf("%s exits with %d: %s", command, code, output)
 		}
 	}

@@ -120,6 +120,7 @@ func (s watchSummarizer) addLateRollback(summary *watchSummary) {
 	case s.ReopenedAsWatchSeq != 0:
 		summary.details = append(summary.details, fmt.Sprintf("Later, watch %d decided to roll it back.", s.ReopenedAsWatchSeq))
 		summary.suggestedCommands = []suggestedCommand{{"To see the result", fmt.Sprintf("bakewatch show %d", s.ReopenedAsWatchSeq)}}
+	case s.IsCleared: // it has been seen to go
 	case offer.IsOpen() && offer.IsRetry:
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To try again", offer.Command()})
 	case offer.IsOpen():

@@ -3,9 +3,10 @@ package draw
 import (
 	"cmp"
 	"context"
-	"github.com/bakewatch/bakewatch/internal/control"
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/control"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/ablation"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"

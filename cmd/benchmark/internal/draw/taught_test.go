@@ -15,8 +15,11 @@ func TestPlanOfTheREADMEKeepsTheHealthyReleasesThatTheDefaultRulesKeep(t *testin
 		t.Fatal(err)
 	}
 	for _, story := range []Story{
-		{change: withShortOutage}, {change: withEvenFade(5*minute, 10*minute)}, {Lines: "warm_up = '8m'\n", change: withSlowStart},
-		{change: withDistraction("scanner", failing)}, {change: withDistraction("odd-probe", failing)},
+		{change: withShortOutage},
+		{change: withEvenFade(5*minute, 10*minute)},
+		{Lines: "warm_up = '8m'\n", change: withSlowStart},
+		{change: withDistraction("scanner", failing)},
+		{change: withDistraction("odd-probe", failing)},
 	} {
 		for _, r := range story.Find(FirstFullSeed, testsize.Seeds(4)) {
 			results, err := r.JudgeBy(t.Context(), story.Lines, story.Lines+taught)
