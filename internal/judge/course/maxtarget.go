@@ -80,6 +80,9 @@ func (b *Book) findTarget(c *Account, by measure, of, old place) picture.Level {
 	before := b.listPeriodsBefore()
 	minutes, last := by(before.sum(of)), by(before.last(nowMinutes*b.minute).sum(of))
 	beside := by(b.periods.last(c.AtMax.Window).sum(old))
+	if b.fleet.keepsStandby { // it answers only probes
+		beside = picture.Level{}
+	}
 	if c.Release.FollowsBadVersion || c.Incident.IsOpen() { // those are of a version that no rollback brings back
 		minutes, last, beside = by(of(&b.past.beforeIncident)), picture.Level{}, picture.Level{}
 	}

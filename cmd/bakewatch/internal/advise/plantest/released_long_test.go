@@ -54,8 +54,8 @@ var changedResults = map[string][]string{
 		"as bad as the last hour",
 		"late errors ask at once, and go back after ten minutes",
 	},
+	"a scanner or a failing health check": {"failures on top of the successful responses"},
 	"Late trouble is rolled back after five minutes": {
-		"failures on top of the successful responses",
 		"late errors",
 		"lesser trouble gets ten, and its page names the setting",
 	},
