@@ -14,7 +14,10 @@ func controlSuffers(c *Case) *Limit {
 	if !c.isHeldByControl() || c.Control.MayBeCold {
 		return nil
 	}
-	if c.Control.IsOutdated || !c.Course.EndedAt.IsZero() {
+	if !c.Course.EndedAt.IsZero() {
+		return limit(Ask, "Earlier: %s", DescribeControl(c.Control, c.Counter))
+	}
+	if c.Control.IsOutdated { // its figures don't fit the present trouble
 		return limit(Ask, "Earlier, the control was in trouble too.")
 	}
 	if beganBefore(c) != nil {

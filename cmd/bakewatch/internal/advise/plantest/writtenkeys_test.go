@@ -49,7 +49,7 @@ func TestErrorsWithinWhatThePlanAllowsPass(t *testing.T) {
 func TestWrittenWindowDecidesWhenALimitIsBroken(t *testing.T) {
 	runInParallel(t, false)
 	series := loadRequests("1.0", 60, 60, 1000, 1) + `load 30s
-  http_requests_total{job="shop", version="1.1", code="200"} 0+1000x20
+  http_requests_total{job="shop", version="1.1", code="200"} 0+1000x6 6880+880x2 9640+1000x10
   http_requests_total{job="shop", version="1.1", code="500"} 0x6 120+120x2 360x10
 `
 	for keys, want := range map[string]string{"": passesCalmly, ", window = '1m'": rollsBack, ", window = '5m'": passesCalmly} {
