@@ -98,6 +98,9 @@ type PowerLimit struct {
 	IsSafetyGuard bool `json:"guard,omitempty"`
 }
 
+// IsForCause reports whether the limit is a doubt that this deployment caused the breach.
+func (l PowerLimit) IsForCause() bool { return l.Name == causePowerLimitName }
+
 // Ruling says how much power the breaches have now, and who is asked.
 type Ruling struct {
 	Power rules.Power `json:"power"`

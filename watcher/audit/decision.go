@@ -237,7 +237,7 @@ func (a *Auditor) checkDecisionByTimeout(w *watchState, e watcher.Entry) {
 // only count at the deadline.
 func requiresVotes(r *authority.Ruling, mayDoubtsEnd bool) bool {
 	return slices.ContainsFunc(r.PowerLimits, func(l authority.PowerLimit) bool {
-		isDoubt := !l.IsSafetyGuard || l.Name == "attribution"
+		isDoubt := !l.IsSafetyGuard || l.IsForCause()
 		return l.MaxPower <= rules.PowerAsk && l.Name != "severity" && (!mayDoubtsEnd || !isDoubt)
 	})
 }

@@ -91,9 +91,8 @@ func CanPeopleRequestRollback(r *authority.Ruling) bool {
 	if r.PowerOnRequest != rules.PowerNone {
 		return r.PowerOnRequest >= rules.PowerAsk
 	}
-	cause := r.BreachAttribution().String()
 	return !slices.ContainsFunc(r.PowerLimits, func(l authority.PowerLimit) bool {
-		return l.IsSafetyGuard && l.MaxPower < rules.PowerAsk && l.Reason != cause
+		return l.IsSafetyGuard && l.MaxPower < rules.PowerAsk && !l.IsForCause()
 	})
 }
 

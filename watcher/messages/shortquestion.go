@@ -153,7 +153,7 @@ func listWarnings(m *actions.Message, e messageContext) (lines []string) {
 // about the breach.
 func describeCaution(r authority.Ruling) string {
 	limit, _ := r.BindingLimit()
-	if !limit.IsSafetyGuard || limit.Reason == r.BreachAttribution().String() {
+	if !limit.IsSafetyGuard || limit.IsForCause() {
 		return ""
 	}
 	return explainWaiting(r)
