@@ -26,9 +26,10 @@ func (l Line) Falls() bool { return l.Start > 0 && l.Fall >= fallingPart*l.Start
 // FallsClearly is false if steady trouble could give it by chance.
 func (l Line) FallsClearly() bool { return l.Falls() && l.Fall >= FewDeviations*l.Deviation }
 
-// IsClearlyOverIn reports whether a line through its last minutes falls too little for that, even allowing for chance.
+// IsClearlyOverIn reports whether a line through its last minutes falls too little for that, and less than chance explains.
 func (l Line) IsClearlyOverIn(lately Line) bool {
-	return lately != Line{} && lately.Fall+FewDeviations*lately.Deviation < fallingPart*l.Start
+	isFlatter := lately.Fall+FewDeviations*lately.Deviation < l.Fall
+	return lately != Line{} && lately.Fall < fallingPart*l.Start && isFlatter
 }
 
 // Fit finds a Line. The zero value has no points.

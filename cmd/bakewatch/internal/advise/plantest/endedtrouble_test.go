@@ -84,7 +84,7 @@ func TestColdStartThatFadesIsNotBlamed(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"it pages no one at the quick pace":      {releases(fades(0.2, 1.5, 0.002)...), atQuickPace, "advance 40m\nexpect outcome passed\nexpect pages 0"},
 		"it stays at the patient pace":           {releases(fades(0.2, 1.5, 0.002)...), "bake = '30m'", "advance 40m\nexpect outcome passed"},
-		"what stays of it goes back":             {releases(fades(0.15, 0.5, 0.05)...), atQuickPace, "advance 14m\nexpect rollback 1.0"},
+		"what stays of it goes back":             {releases(fades(0.15, 0.5, 0.05)...), atQuickPace, "advance 7m\nexpect rollback 1.0"},
 		"a major outage pages although it falls": {releases(fades(0.9, 3, 0.002)...), atQuickPace, "advance 4m\nexpect message to=pager"},
 	})
 }
