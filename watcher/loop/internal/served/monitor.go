@@ -89,10 +89,14 @@ func (m *Monitor) learn(r *reader) {
 		return
 	}
 	q := m.question
+	checked := q.Record.At.Sub(q.Record.DeployedAt)
+	if checked > 0 {
+		checked = max(checked, r.minStep) // a rollback's result can come sooner than one row
+	}
 	var known []reference
 	for _, measure := range m.measures {
 		before := r.readRows(measure, q.UsualFrom, q.UsualUntil).toHistory(measure.symptom)
-		known = append(known, reference{before, r.readUpTo(measure, q.Record.DeployedAt, q.Record.At).sumAsAtEnd()})
+		known = append(known, reference{before, r.readUpTo(measure, q.Record.At.Add(-checked), q.Record.At).sumAsAtEnd()})
 		if measure.symptom == serving.Errors {
 			m.usualRate = usualRate(before)
 		}

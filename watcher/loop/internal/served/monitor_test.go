@@ -54,3 +54,31 @@ func TestRefusalsOnTopOfTheUsualAnswersHarmNoOne(t *testing.T) {
 		}
 	}
 }
+
+func TestEndOfTroubleIsSeenAfterAQuickResult(t *testing.T) {
+	plan := &rules.Plan{Service: "shop", EvaluationInterval: rules.Duration(15 * time.Second), Rules: []rules.RuleSpec{
+		{Name: "latency", Kind: "latency", Options: []byte(`{"histogram": "duration_seconds"}`)},
+	}}
+	began := time.Date(2026, time.March, 4, 2, 0, 0, 0, time.UTC)
+	rolledBack, closed, ended := began.Add(5*time.Minute), began.Add(6*time.Minute), began.Add(20*time.Minute)
+	query := func(from, to time.Time, step time.Duration, _ []rules.Query) [][]rules.QueryResult {
+		var seconds, requests []rules.QueryResult
+		for at := from; !at.After(to); at = at.Add(step) {
+			mean := 0.06
+			if at.After(began) && at.Before(ended) {
+				mean = 0.6
+			}
+			seconds = append(seconds, rules.QueryResult{Samples: []rules.Sample{{Value: mean * step.Seconds()}}})
+			requests = append(requests, rules.QueryResult{Samples: []rules.Sample{{Value: step.Seconds()}}})
+		}
+		return [][]rules.QueryResult{seconds, requests}
+	}
+	monitor := NewMonitor(plan, "production", target.Question{Record: target.Record{DeployedAt: rolledBack, At: closed}, From: closed, UsualUntil: began})
+	for _, at := range []time.Time{ended.Add(-time.Minute), ended.Add(15 * time.Minute)} {
+		report := &followup.Report{Plan: plan, At: at}
+		err := monitor.Read(query, report)
+		if end := report.DescribeEnd(serving.Unchanged, "latency", ""); err != nil || (end != "") != at.After(ended) {
+			t.Errorf("at %s: %q, %v", at, end, err)
+		}
+	}
+}
