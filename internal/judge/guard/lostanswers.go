@@ -2,6 +2,7 @@ package guard
 
 import (
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
@@ -16,10 +17,13 @@ func (c *Case) losesAnswersLike(m picture.Measure) bool {
 }
 
 // mayHaveBroken is true if the version never did well, and the other service didn't fail first. It may be a caller that no plan names.
-func (c *Case) mayHaveBroken(n Neighbor) bool { return !c.hadServed() && !c.beganLaterThan(n) }
+func (c *Case) mayHaveBroken(n Neighbor) bool {
+	return !c.hadServed(c.Environment.Lag) && !c.beganLaterThan(n)
+}
 
 // hadServed reports whether the trouble came after the version's first requests. Not every rule measures that time.
-func (c *Case) hadServed() bool {
+// One that doesn't is taken to have seen the trouble late, by this lag.
+func (c *Case) hadServed(lag time.Duration) bool {
 	least := c.minutes(sameMomentMinutes)
 	switch {
 	case !c.CameWithVersion():
@@ -29,5 +33,5 @@ func (c *Case) hadServed() bool {
 	case len(c.Instances) > 0:
 		return slices.ContainsFunc(c.Instances, func(i course.Instance) bool { return !i.StartedAt.IsZero() && c.Since.Sub(i.StartedAt) >= least })
 	}
-	return c.Since.Sub(c.Release.DeployedAt)-c.Environment.Lag >= c.minutes(likeOnsetMinutes)
+	return c.Since.Sub(c.Release.DeployedAt)-lag >= c.minutes(likeOnsetMinutes)
 }

@@ -29,6 +29,8 @@ type Neighbor struct {
 	HasBadRelease bool
 	// IsGoingBack says that its trouble may end, or has ended, with the rollback of its own release.
 	IsGoingBack bool
+	// IsGoingBackUnread is set instead if Prometheus didn't answer for it. It may then be all that shows of an outage.
+	IsGoingBackUnread bool
 }
 
 // NeighborsOf returns one for each of a track's troubles.
@@ -130,7 +132,7 @@ func (c *Case) isOutage(sharing []Neighbor) bool {
 	switch {
 	case areMany, !hasWitness:
 		return areMany
-	case len(sharing) >= minWitnesses:
+	case len(sharing) >= minWitnesses, sharing[0].IsGoingBackUnread:
 		return true
 	}
 	only := sharing[0]

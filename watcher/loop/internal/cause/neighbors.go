@@ -26,8 +26,8 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 	for i := range b.Neighbors {
 		n := &b.Neighbors[i]
 		n.HasBadRelease = n.HasBadRelease || s.cameWithRelease(*n, b.Release.Minute)
-		// If Prometheus didn't answer for other services, this one may be the only witness of an outage.
-		n.IsGoingBack = q.hasRead(n.Name) && s.isGoingBack(*n, b.Release.Minute)
+		isGoingBack, isRead := s.isGoingBack(*n, b.Release.Minute), q.hasRead(n.Name)
+		n.IsGoingBack, n.IsGoingBackUnread = isGoingBack && isRead, isGoingBack && !isRead
 	}
 	b.Neighbors = append(b.Neighbors, f.recallRuled(b, q, s)...)
 
