@@ -26,7 +26,7 @@ func (l Line) Falls() bool { return l.Start > 0 && l.Fall >= fallingPart*l.Start
 // FallsClearly is false if steady trouble could give it by chance.
 func (l Line) FallsClearly() bool { return l.Falls() && l.Fall >= FewDeviations*l.Deviation }
 
-// IsClearlyOverIn reports whether a line through its last minutes falls too little for that, and less than chance explains.
+// IsClearlyOverIn reports whether a line through its last minutes is too flat for a cold start, and clearly flatter than l.
 func (l Line) IsClearlyOverIn(lately Line) bool {
 	isFlatter := lately.Fall+FewDeviations*lately.Deviation < l.Fall
 	return lately != Line{} && lately.Fall < fallingPart*l.Start && isFlatter

@@ -107,7 +107,7 @@ func (c *Case) failsFromFirstRequest() bool {
 	if c.HasCourse() {
 		return c.Course.BeganAtOnce
 	}
-	return !c.hadServed(0) // a lag may hide it, but proves nothing
+	return !c.hadServed(0) // that a rule may see trouble late doesn't show that it did
 }
 
 // hasSpreadFrom reports whether a run of failures met another service first, and then a version that had done well.

@@ -22,7 +22,7 @@ func (c *Case) mayHaveBroken(n Neighbor) bool {
 }
 
 // hadServed reports whether the trouble came after the version's first requests. Not every rule measures that time.
-// One that doesn't is taken to have seen the trouble late, by this lag.
+// For those that don't, the trouble counts as older by lag.
 func (c *Case) hadServed(lag time.Duration) bool {
 	least := c.minutes(sameMomentMinutes)
 	switch {

@@ -90,7 +90,7 @@ func (m *Monitor) learn(r *reader) {
 	}
 	q := m.question
 	checked := q.Record.At.Sub(q.Record.DeployedAt)
-	if checked > 0 {
+	if checked > 0 { // there was a rollback
 		checked = max(checked, r.minStep) // a rollback's result can come sooner than one row
 	}
 	var known []reference
