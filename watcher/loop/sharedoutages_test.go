@@ -73,7 +73,7 @@ func (p *simulatedTroubleSampler) QueryRange(ctx context.Context, from, to time.
 	return queryEachInstant(ctx, p, from, to, step, queries)
 }
 
-var comparisonQueryPartPattern = regexp.MustCompile(`(errors|requests)_total\{service="([^"]+)"\}\), "bakewatch_part", "(\w+)"`)
+var comparisonQueryPartPattern = regexp.MustCompile(`(errors|requests)_total\{service="([^"]+)"\}\[\w+\]\) > 1\), "bakewatch_part", "(\w+)"`)
 
 func (p *simulatedTroubleSampler) compareServices(at time.Time, promQL string) (result rules.QueryResult) {
 	p.comparisonCount, p.comparedInstants = p.comparisonCount+1, append(p.comparedInstants, at)

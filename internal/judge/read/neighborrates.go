@@ -125,9 +125,9 @@ func (s *NeighborSource) rateWindow() rules.Duration {
 	return rules.Duration(max(minRateWindow, 3*s.interval))
 }
 
-// lastRate leaves out series that have ended.
+// lastRate leaves out series that have ended. VictoriaMetrics widens the window of irate, but not that of a count.
 func (s *NeighborSource) lastRate(counter *promql.Selector) string {
-	return fmt.Sprintf("irate(%[1]s[%[2]s]) and %[1]s", counter, s.rateWindow())
+	return fmt.Sprintf("irate(%[1]s[%[2]s]) and %[1]s and count_over_time(%[1]s[%[2]s]) > 1", counter, s.rateWindow())
 }
 
 func (s *NeighborSource) addRates(first string, more ...string) string {
