@@ -25,8 +25,6 @@ type EarlierStarts struct {
 	WarmShare float64
 	// Journal has the first minutes of earlier releases, oldest first. It reaches further back than Past.
 	Journal []rules.StartupRecord
-	// UntilReady has the age at which each pod last became ready.
-	UntilReady []time.Duration
 }
 
 // UsualStart is what to expect of the next start: first a gap in which nothing serves, and then some cold minutes.
@@ -62,11 +60,6 @@ func TimeToStart(usual time.Duration) time.Duration {
 // LearnStart says how a service usually starts.
 func LearnStart(earlier EarlierStarts) (s UsualStart) {
 	s.Journal = earlier.Journal[max(0, len(earlier.Journal)-rememberedReleases):]
-	for _, took := range earlier.UntilReady {
-		if took <= picture.MaxDowntime { // a pod that failed one probe after days had no slow start
-			s.MaxDowntime = max(s.MaxDowntime, took)
-		}
-	}
 	past := earlier.Past
 	if past == nil {
 		return s

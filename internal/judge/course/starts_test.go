@@ -25,11 +25,3 @@ func TestUsualGapIsTheLastStartOrWhatHasRecurred(t *testing.T) {
 		}
 	}
 }
-
-func TestAPodThatTurnedReadyAgainAfterDaysHadNoSlowStart(t *testing.T) {
-	t.Parallel()
-	earlier := EarlierStarts{UntilReady: []time.Duration{4 * time.Minute, 2 * picture.Day, time.Minute}}
-	if got := LearnStart(earlier).MaxDowntime; got != 4*time.Minute {
-		t.Errorf("got %s", got)
-	}
-}

@@ -86,13 +86,13 @@ type evidence struct {
 	neighbors     map[string]neighbor
 	exits         usualExits
 
-	firstStartAt time.Time     // of any pod of the version; zero: it never had one
-	longestStart time.Duration // of the previous version
-	downSince    time.Time     // zero: a pod of some version is ready, or none is wanted
-	servedAt     time.Time     // the last such instant
-	downAt       time.Time     // the last other one
-	problem      string
-	problemSince time.Time
+	firstStartAt                       time.Time     // of any pod of the version; zero: it never had one
+	longestStart, longestCrashingStart time.Duration // of the previous version
+	downSince                          time.Time     // zero: a pod of some version is ready, or none is wanted
+	servedAt                           time.Time     // the last such instant
+	downAt                             time.Time     // the last other one
+	problem                            string
+	problemSince                       time.Time
 }
 
 // FollowRollout tells how far the deployment has come.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -26,6 +27,8 @@ type pod struct {
 	startedAt, readyChangedAt, runsSince time.Time
 	firstReadyAt                         time.Time // zero: the rule never saw it ready
 	timeToStart, deadline                time.Duration
+	// timeToCrash is the part of its start in which crashes may still stop by themselves.
+	timeToCrash time.Duration
 
 	crashes     *crashes // of the container that the series are about
 	byContainer map[string]*crashes
@@ -100,6 +103,7 @@ func (e *evidence) read(got []rules.QueryResult) {
 	for _, group := range [][]*pod{e.own, e.earlier, e.evicted} {
 		slices.SortFunc(group, func(a, b *pod) int { return strings.Compare(a.name, b.name) })
 		for _, p := range group {
+			p.timeToCrash = max(p.timeToStart, course.TimeToStart(e.longestCrashingStart))
 			p.timeToStart = max(p.timeToStart, course.TimeToStart(e.longestStart))
 			e.forgiveCrashes(p)
 			p.trouble = e.findTrouble(p)
@@ -135,14 +139,17 @@ func (e *evidence) addToGroup(p *pod) {
 
 // learnStart goes by the previous version's pods. It keeps the longest start so far, because the rollout deletes them.
 func (e *evidence) learnStart() {
-	earlier := course.EarlierStarts{UntilReady: []time.Duration{e.longestStart}}
 	for _, p := range e.earlier {
 		ranBeforeCrash := p.crashes.lifetime >= e.patience/2 // that run would count as a part of its start
-		if p.isReady && !ranBeforeCrash {
-			earlier.UntilReady = append(earlier.UntilReady, p.readyChangedAt.Sub(p.startedAt))
+		took := cmp.Or(p.firstReadyAt, p.readyChangedAt).Sub(p.startedAt)
+		if !p.isReady || ranBeforeCrash || took > picture.MaxDowntime { // a blip after days may be all that is known
+			continue
+		}
+		e.longestStart = max(e.longestStart, took)
+		if p.crashes.total > 0 {
+			e.longestCrashingStart = max(e.longestCrashingStart, took)
 		}
 	}
-	e.longestStart = course.LearnStart(earlier).MaxDowntime
 }
 
 func (e *evidence) update(p *pod, s *podSeries) {
@@ -160,6 +167,7 @@ func (e *evidence) update(p *pod, s *podSeries) {
 	if p.isReady && !p.wasReady {
 		p.firstReadyAt = p.readyChangedAt
 	}
+	p.firstReadyAt = cmp.Or(s.timeOf("first readiness", e.at), p.firstReadyAt)
 	container := p.labels["container"]
 	c := cmp.Or(p.byContainer[container], &crashes{})
 	if total := int(s.crashes.Value); total > c.total {
@@ -191,8 +199,8 @@ func (e *evidence) forgiveCrashes(p *pod) {
 	}
 	lastRunAt := c.lastAt.Add(-c.lifetime)
 	haveStopped := p.isReady && !e.mayCrashAgain(p)
-	wereAllEarly := c.lastAt.Sub(p.startedAt) < p.timeToStart || c.lastAt.Before(e.deployedAt)
-	wereOthersEarly := lastRunAt.Sub(p.startedAt) < min(p.timeToStart, c.lifetime/2) || lastRunAt.Before(e.deployedAt)
+	wereAllEarly := c.lastAt.Sub(p.startedAt) < p.timeToCrash || c.lastAt.Before(e.deployedAt)
+	wereOthersEarly := lastRunAt.Sub(p.startedAt) < min(p.timeToCrash, c.lifetime/2) || lastRunAt.Before(e.deployedAt)
 	switch {
 	case c.count() == 0:
 		c.firstAt = time.Time{}

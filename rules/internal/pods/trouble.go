@@ -131,7 +131,7 @@ func (e *evidence) judgeCrashes(p *pod) trouble {
 	}
 	t.isLasting = !guard.IsOnHold(guard.Symptom{
 		Lasted: until.Sub(latest(c.firstAt, e.deployedAt)), Patience: e.patience,
-		Age: until.Sub(p.startedAt), TimeToStart: p.timeToStart,
+		Age: until.Sub(p.startedAt), TimeToStart: p.timeToCrash,
 	})
 	if c.labels["reason"] != "OOMKilled" {
 		return t

@@ -34,6 +34,7 @@ type feed[T any] struct {
 	mirror        *mirror
 	fieldSelector string
 	read          func(*unstructured.Unstructured) (parent workload.ID, kept *T)
+	follow        func(kept, before *T) // may be nil
 	history       history[T]
 	parents       map[types.UID]workload.ID
 	isStreaming   bool // the list comes through the watch that follows it
@@ -151,6 +152,9 @@ func (f *feed[T]) set(uid types.UID, parent workload.ID, kept *T) {
 	if former, isKnown := f.parents[uid]; isKnown && former != parent {
 		f.history.set(former, uid, now, nil)
 		delete(f.parents, uid)
+	}
+	if before := f.history[parent][uid].latest(); f.follow != nil && before != nil && kept != nil {
+		f.follow(kept, before)
 	}
 	if parent != (workload.ID{}) {
 		f.history.set(parent, uid, now, kept)

@@ -52,7 +52,7 @@ func startMirror(ctx context.Context, running *sync.WaitGroup, s Source, now fun
 	}
 	for _, namespace := range namespaces {
 		tasks = append(tasks,
-			(&feed[pod]{feedID: feedID{podResource, namespace}, mirror: m, read: readPod, history: m.pods}).run,
+			(&feed[pod]{feedID: feedID{podResource, namespace}, mirror: m, read: readPod, follow: followPod, history: m.pods}).run,
 			(&feed[podstate.Warning]{feedID: feedID{eventResource, namespace}, mirror: m, read: readWarning, history: m.warnings, fieldSelector: "reason=Pulling"}).run,
 			(&feed[podstate.Warning]{feedID: feedID{eventResource, namespace}, mirror: m, read: readProbeKill, history: m.warnings, fieldSelector: "reason=" + podstate.Killing}).run,
 			(&feed[podstate.Warning]{feedID: feedID{eventResource, namespace}, mirror: m, read: readWarning, history: m.warnings, fieldSelector: "type=Warning"}).run)

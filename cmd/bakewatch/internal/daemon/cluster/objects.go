@@ -39,6 +39,8 @@ func readPod(object *unstructured.Unstructured) (workload.ID, *pod) {
 	return owner, &pod{podstate.Read(object), object.GetName(), labels["controller-revision-hash"], object.GetCreationTimestamp().Time, labels[controlmark.Label] != ""}
 }
 
+func followPod(p, before *pod) { p.state.Follow(before.state) }
+
 func makesPods(kind string) bool {
 	return kind == kindReplicaSet || kind == workload.StatefulSet.Name || kind == workload.DaemonSet.Name
 }

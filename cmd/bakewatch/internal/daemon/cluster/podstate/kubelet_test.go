@@ -103,6 +103,7 @@ func failsProbe(flips ...int) process {
 
 type pod struct {
 	born, lostAt, endsAt, probe int
+	seenAt                      int // once before; 0: never
 	main, sidecar, init         process
 	sidecarImage                string // a sidecar without an image is injected
 	node                        string
@@ -166,7 +167,11 @@ func (w world) view(now int) podstate.View {
 	read := func(pods []pod, prefix, version string) (all []podstate.Pod) {
 		for i, p := range pods {
 			if p.born <= now {
-				all = append(all, p.read(fmt.Sprint(prefix, i), version, now))
+				state := p.read(fmt.Sprint(prefix, i), version, now)
+				if p.seenAt != 0 {
+					state.Follow(p.read(state.Name, version, p.seenAt))
+				}
+				all = append(all, state)
 			}
 		}
 		return all

@@ -17,6 +17,7 @@ type Pod struct {
 
 	workload, node, defaultContainer string
 	startedAt, readyChangedAt        time.Time
+	firstReadyAt                     time.Time // zero: no earlier state was ready
 	isReady, isEnding, hasSandbox    bool
 	obstacle                         status // outside its containers
 	containers                       []container
@@ -38,6 +39,14 @@ type crash struct {
 	status
 	count, exitCode int64
 	startedAt, at   time.Time
+}
+
+// Follow takes the pod's state before. The cluster keeps only the last change of readiness, which may be the end of a blip.
+func (p *Pod) Follow(before Pod) {
+	p.firstReadyAt = before.firstReadyAt
+	if p.firstReadyAt.IsZero() && before.isReady && !p.readyChangedAt.Equal(before.readyChangedAt) {
+		p.firstReadyAt = before.readyChangedAt
+	}
 }
 
 // NameWorkload returns the value of the label workload.

@@ -102,6 +102,7 @@ func (w *writer) addPod(p Pod, version string, peers []Pod) {
 	}
 	addSeconds("age", p.startedAt, w.At)
 	addSeconds("readiness", p.readyChangedAt, w.At)
+	addSeconds("first readiness", p.firstReadyAt, w.At)
 	addSeconds("run", c.runsSince, w.At)
 	w.add("seconds", float64(c.probeSeconds), "pod", p.Name, "of", "probe")
 	if !p.isReady && w.Deadline > 0 {

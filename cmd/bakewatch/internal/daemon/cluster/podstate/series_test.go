@@ -57,6 +57,8 @@ func TestBadReleaseMayBeRolledBackInTime(t *testing.T) {
 		"a stranger begins later":    {world{fresh: one(crashLoop), others: since(dayAgo, outage(100, 400))}, 150, "crashed"},
 		"a stranger began earlier":   {world{fresh: one(crashLoop), others: since(dayAgo, outage(-300, forever))}, 150, "crashed"},
 		"it outlasts an outage":      {world{fresh: one(crashLoop), others: since(dayAgo, outage(1, 150))}, 390, "crashed"},
+		"an old pod has blinked":     {world{fresh: one(crashLoop), old: since(-400, failsProbe(-160, -150))}, 150, "crashed"},
+		"unready after an old blip":  {world{fresh: one(startsIn(forever)), old: []pod{{born: -900, seenAt: -800, main: failsProbe(-360, -350)}}}, 600, "ready"},
 		"an old pod blinks":          {world{fresh: one(crashLoop), old: since(dayAgo, failsProbe(10, 50))}, 150, "crashed"},
 		"one of four old pods fails": {world{fresh: one(crashLoop), old: append(pod{born: dayAgo}.times(3), since(dayAgo, failsProbe(10))...)}, 150, "crashed"},
 		"three share an image":       {world{fresh: one(crashLoop), others: pod{main: crashLoop}.times(2)}, 150, "crashed"},
