@@ -72,13 +72,18 @@ func (c *ruleCheck) findUsualBreach(events countedEvents, history []eprocess.Cou
 	return Finding{}, false
 }
 
-// findUnreachedMinimum is about a min_requests that the plan writes.
-func (c *ruleCheck) findUnreachedMinimum(events countedEvents, perSecond float64) (f Finding, exists bool) {
+// findMinRequests is 0 unless the plan writes one.
+func (c *ruleCheck) findMinRequests() float64 {
 	var options struct {
 		MinRequests int `json:"min_requests"`
 	}
 	_ = json.Unmarshal(c.spec.Options, &options) // the loader has encoded them
-	least, inWindow := float64(cmp.Or(c.spec.MaxMinRequests, options.MinRequests)), perSecond*time.Duration(c.spec.Window).Seconds()
+	return float64(cmp.Or(c.spec.MaxMinRequests, options.MinRequests))
+}
+
+// findUnreachedMinimum is about a min_requests that the plan writes.
+func (c *ruleCheck) findUnreachedMinimum(events countedEvents, perSecond float64) (f Finding, exists bool) {
+	least, inWindow := c.findMinRequests(), perSecond*time.Duration(c.spec.Window).Seconds()
 	f = newFinding(LevelNote, "sensitivity", "min_requests", "the window of %s has %s %s, but min_requests is %s, so even a version that fails them all is neither rolled back nor passed",
 		c.spec.Window, quantity.FormatNumber(math.Round(inWindow)), events.totalNoun, quantity.FormatNumber(least))
 	return f.withHint("lower min_requests, or set a longer window").withGist("Rule %q never has its min_requests", c.spec.Name), inWindow < least

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // FindExecutorObstacle runs CheckPlan's check of an executor. It says why a rollback would fail, or returns "". An error means
@@ -62,24 +64,28 @@ func (c *Checker) FindErrorRuleObstacle(ctx context.Context, plan rules.Plan, sp
 			return f.Message, nil
 		}
 	}
+	if least := check.findMinRequests(); least > 0 && !errors.Is(doubt, ErrIdle) && check.count(total, spec.Window, 0) < least && check.err == nil {
+		return fmt.Sprintf("its window of %s has fewer requests than its min_requests of %s", spec.Window, quantity.FormatNumber(least)), nil
+	}
 	return "", cmp.Or(check.err, doubt)
 }
 
-func (c *ruleCheck) doubtTraffic(total probe.Selector) error {
-	count := func(s probe.Selector, window, offset rules.Duration) float64 {
-		samples := c.queryAt(c.at.Add(-time.Duration(offset)), "sum(increase(%s[%s]))", s, window)
-		if len(samples) == 0 {
-			return 0
-		}
-		return samples[0].Value
+func (c *ruleCheck) count(s probe.Selector, window, offset rules.Duration) float64 {
+	samples := c.queryAt(c.at.Add(-time.Duration(offset)), "sum(increase(%s[%s]))", s, window)
+	if len(samples) == 0 {
+		return 0
 	}
+	return samples[0].Value
+}
+
+func (c *ruleCheck) doubtTraffic(total probe.Selector) error {
 	recent := rules.Duration(rules.MaxDeployAnnouncementDelay) + 4*c.plan.EvaluationInterval
 	switch {
-	case count(total, trafficWindow, 0) < minRequests:
+	case c.count(total, trafficWindow, 0) < minRequests:
 		return ErrIdle
-	case count(c.selectorOf("errors"), recent, 0) > troubleShare*count(total, recent, 0):
+	case c.count(c.selectorOf("errors"), recent, 0) > troubleShare*c.count(total, recent, 0):
 		return ErrFailsAlready
-	case count(total, trafficWindow, historyDelay) < minRequests:
+	case c.count(total, trafficWindow, historyDelay) < minRequests:
 		return ErrShortHistory
 	}
 	return nil
