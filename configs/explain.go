@@ -60,7 +60,7 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 		e.explainSeriesSelection(p.SeriesSelection)
 	}
 	if p.OwnSigns != "" {
-		e.writeLine("If the application's own error counters rise, chat is notified.")
+		e.writeLine("If the application's own error counters rise, chat is notified. If no rule sees its errors, that is a breach, which never rolls back by itself.")
 	}
 	if p.TemplateName != "" {
 		e.writeLine("This includes what the plan takes from template %q.", p.TemplateName)
@@ -261,7 +261,6 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 		e.writeLine("    It %s.", warmUp)
 	}
 	e.explainBy(s)
-	e.explainTasks(s)
 	if s.OnNoData != rules.WaitOnNoData {
 		e.writeLine("    Without data: %s.", allowedActionTextByPower[s.OnNoData.MaxPower()])
 	}

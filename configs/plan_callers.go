@@ -8,7 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// callersMode says what follows if a caller gets worse with a release; empty: chat is told.
+// callersMode says what follows if a caller gets worse with a release; empty: people are asked.
 type callersMode string
 
 const callersOff, callersNotify, callersAsk callersMode = "off", "notify", "ask"
@@ -20,7 +20,7 @@ func (callersMode) ValidValues() []string {
 
 func isCallersRule(t strict.Table) bool { return t.StringOrEmpty("kind") == callers.Kind }
 
-// addCallersRule adds the rule that callers = "ask" stands for. It leaves the plan its other rules.
+// addCallersRule lists the rule for a written callers = "ask", so that authorities can name it. Other watches gain it with their first finding.
 func (l *planLoader) addCallersRule() {
 	kind, exists := findKind(l.componentCatalog.RuleKinds, callers.Kind)
 	if !exists || l.decodedPlanFile.Callers != callersAsk || slices.ContainsFunc(l.rootTable.TableArray("rule"), isCallersRule) {
@@ -38,4 +38,5 @@ func (l *planLoader) resolveCallers() {
 		l.rootTable.AddError("callers", `callers is "off", so the rule of kind callers can find nothing`, "remove one of them")
 	}
 	l.resolvedPlan.IgnoresCallers = !hasRule && f.Callers == callersOff
+	l.resolvedPlan.OnlyTellsOfCallers = !hasRule && f.Callers == callersNotify
 }

@@ -401,3 +401,18 @@ func TestAuthorityAfterAutoNamesWhoIsAskedFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestEnvironmentsWithTheSameSeriesGetAWarning(t *testing.T) {
+	const both = planHeaderTOML + "environments = ['staging', 'production']\n"
+	for plan, isWarned := range map[string]bool{
+		both + thresholdRuleTOML: true,
+		both + "select.match = { env = '$environment' }" + thresholdRuleTOML:   false,
+		both + thresholdRuleTOML + versionSelectSectionTOML:                    false,
+		planHeaderTOML + "environments = ['production']\n" + thresholdRuleTOML: false,
+	} {
+		_, problems := loadPlans(t, "plans = ['plans/*.toml']\nprometheus.main.url = 'http://127.0.0.1:9'\n", map[string]string{"a.toml": plan})
+		if problems.HasErrors() || strings.Contains(fmt.Sprint(problems), "the same series") != isWarned {
+			t.Errorf("%s: got %v", plan, problems)
+		}
+	}
+}

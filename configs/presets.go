@@ -29,7 +29,7 @@ type instrumentationPreset struct {
 	} `toml:"backends" doc:"What a proxy knows about the service's instances."`
 	Errors      presetErrors `toml:"errors" doc:"What error-rate rules count besides the preset's errors."`
 	CanaryLabel string       `toml:"canary_label" doc:"Label that a proxy sets on the requests that it sends to a canary."`
-	TaskLabel   string       `toml:"task_label" doc:"Label with a worker's type of task. What only one type shows goes to chat, unless the plan sets select.route_labels."`
+	TaskLabel   string       `toml:"task_label" doc:"Label with a worker's type of task. Each type is judged as a route, unless the plan sets select.route_labels."`
 
 	isBuiltin                  bool
 	countsConnections          bool

@@ -18,8 +18,6 @@ type Preset struct {
 	DefaultRuleKinds []string
 	// ExceptionsPreset also counts the errors that this one misses, or is "".
 	ExceptionsPreset string
-	// TaskLabel names a worker's types of task, or is "".
-	TaskLabel string
 }
 
 // PresetsWithErrorRate returns the presets that count requests and errors, by name.
@@ -29,7 +27,6 @@ func (d *DaemonConfig) PresetsWithErrorRate(c ComponentCatalog) (all []Preset) {
 		p := Preset{Name: name, IsUserDefined: !own.isBuiltin, IsShared: own.IsShared && !own.IsSidecar, IsSidecar: own.IsSidecar, SeriesSelection: own.SeriesSelection, DefaultRuleKinds: own.defaultRuleKinds(c)}
 		p.SeriesSelection.RouteLabels, p.SeriesSelection.UsualProbes = own.probes()
 		p.ExceptionsPreset = own.Errors.ExceptionsPreset
-		p.TaskLabel = own.TaskLabel
 		p.ErrorsSelector, _ = own.RuleSelectors["error-rate"]["errors"].(string)
 		p.RequestsSelector, _ = own.RuleSelectors["error-rate"]["requests"].(string)
 		p.HistogramSelector, _ = own.RuleSelectors["latency"]["histogram"].(string)

@@ -37,6 +37,12 @@ func (l *planLoader) resolveProbes() {
 	var routeLabels, routes []string
 	for _, p := range l.presetsOfRules() {
 		moreLabels, moreRoutes := p.probes()
+		if p.TaskLabel != "" && len(moreLabels) == 0 { // a worker answers no probes
+			moreRoutes = nil
+		}
+		if p.TaskLabel != "" { // its types of task are its routes
+			moreLabels = union(moreLabels, []string{p.TaskLabel})
+		}
 		routeLabels, routes = union(routeLabels, moreLabels), union(routes, moreRoutes)
 	}
 	s := &l.resolvedPlan.SeriesSelection

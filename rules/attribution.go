@@ -46,6 +46,8 @@ type BreachAttribution struct {
 	BeganAt time.Time `json:"began,omitzero"`
 	// BeganLater means that the version's first requests were without the trouble.
 	BeganLater bool `json:"later,omitempty"`
+	// OlderProblem is the rule's value before the deployment, if that was bad already.
+	OlderProblem float64 `json:"older,omitempty"`
 	// HasHealthyControl means that only the new version is affected, as a comparison in the same minutes
 	// shows. Then other services needn't be looked at.
 	HasHealthyControl bool `json:"control_fine,omitempty"`

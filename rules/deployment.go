@@ -87,6 +87,10 @@ type Deployment struct {
 	WasPreviousHealthy bool `json:"previous_healthy,omitempty"`
 	// IsAdjustment means that only resources or the names of Secrets changed. No message can set it.
 	IsAdjustment bool `json:"adjustment,omitempty"`
+	// IsJob means that only a forge's job has reported it, which may deploy nothing. It must survive the way from HTTP to NATS.
+	IsJob bool `json:"only_a_job,omitempty"`
+	// SharesSeriesWith is another environment whose series the plan selects too. No message can set it.
+	SharesSeriesWith string `json:"shares_series,omitempty"`
 	// Image is what a followed workload runs as Version. No message can set it.
 	Image string `json:"image,omitempty"`
 	// FloatingVersions ran an image without a tag or digest, so no rollback can bring them back. No message can set it.

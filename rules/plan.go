@@ -1,7 +1,10 @@
 package rules
 
 import (
+	"encoding/json"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/common/model"
 
@@ -59,6 +62,8 @@ type Plan struct {
 	OwnSigns string `json:"own_signs,omitempty"`
 	// IgnoresCallers means that services which depend on this one aren't read during its watches.
 	IgnoresCallers bool `json:"ignores_callers,omitempty"`
+	// OnlyTellsOfCallers means that one which got worse is a remark.
+	OnlyTellsOfCallers bool `json:"only_tells_of_callers,omitempty"`
 
 	// LaterLooks are when a live version is looked at again; nil: the default.
 	LaterLooks []string `json:"later_looks,omitzero"`
@@ -144,6 +149,18 @@ func (p Plan) StageBakeDuration(stage string) Duration {
 func (p Plan) CoversEnvironment(environment string) bool {
 	return len(p.CoveredEnvironments) == 0 || slices.Contains(p.CoveredEnvironments, environment)
 }
+
+// MixesEnvironments reports whether its rules read the same series in each environment, and nothing tells their versions apart.
+func (p Plan) MixesEnvironments() bool {
+	s := p.SeriesSelection
+	if s.TellsVersionsApart() || len(p.CoveredEnvironments) == 1 && !strings.Contains(p.CoveredEnvironments[0], "*") {
+		return false
+	}
+	text, _ := json.Marshal([]any{s, p.Rules}) // it was decoded from TOML or JSON
+	return !tellingPlaceholder.Match(text)
+}
+
+var tellingPlaceholder = regexp.MustCompile(`\$\{?(environment|version)\b`)
 
 // SeriesSelection says how to find the service's series, and how to tell its versions apart: by at
 // most one of VersionLabel, VersionJoin, SlotMatchers and PodLabel. Without any of them, versions cannot be

@@ -46,8 +46,6 @@ type Evaluation struct {
 	Harm string `json:"-"`
 	// Latency has sentences with the percentile of a latency rule that doubts the version. Rules don't set it.
 	Latency string `json:"latency,omitempty"`
-	// TaskFinding has sentences about the types of task that are worse or have stopped. The verdict doesn't depend on it.
-	TaskFinding string `json:"task_finding,omitempty"`
 
 	EvaluatedInstant time.Time `json:"at,omitzero"`     // the instant of the queries
 	MeasuredValue    *float64  `json:"value,omitempty"` // in the unit of Limit
@@ -235,8 +233,6 @@ type RuleSpec struct {
 
 	// JudgesRoutes is set when a plan is loaded, unless by is [].
 	JudgesRoutes bool `json:"by_route,omitempty"`
-	// TaskLabel names a worker's types of task. The sum allows for their mix, and their own tests only set Evaluation.TaskFinding.
-	TaskLabel string `json:"task_label,omitempty"`
 	// ForeignPlaceholder is another tool's, in a selector that matches nothing because of it.
 	ForeignPlaceholder string `json:"foreign_placeholder,omitempty"`
 

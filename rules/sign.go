@@ -17,9 +17,9 @@ const (
 	KindAlerts    = "alerts"
 )
 
-// IsSideRule reports whether the rule is of KindResources or KindAlerts, or is about callers.
+// IsSideRule reports whether the rule is of KindResources or KindAlerts, or is about callers or own counters.
 func (s RuleSpec) IsSideRule() bool {
-	return s.Kind == KindResources || s.Kind == KindAlerts || s.Kind == "callers"
+	return s.Kind == KindResources || s.Kind == KindAlerts || s.Kind == "callers" || s.Kind == "error-counters"
 }
 
 // RuleOrigin says why a plan has a rule that it doesn't list; empty: it lists the rule.
@@ -76,6 +76,7 @@ const (
 	SignNoUsers          Sign = "no-users"          // other versions do the work
 	SignWorkStopped      Sign = "work-stopped"      // no version does
 	SignCrashLoop        Sign = "crash-loop"        // counters fall because processes restart
+	SignMayLoop          Sign = "may-loop"          // a leak has ended in a restart, and the next minutes will tell whether it comes back
 	SignCountersFell     Sign = "counters-fell"     // it isn't known yet why
 	SignSeveralProcesses Sign = "several-processes" // they fall because several processes answer at one address
 	SignHeldUp           Sign = "held-up"           // some pods wait for the cluster, and others serve

@@ -148,7 +148,7 @@ func (l Lane) admitAmendment(d rules.Deployment, in LaneInput) rules.Deployment 
 func onlyMarkOf(d rules.Deployment) rules.Deployment {
 	return rules.Deployment{
 		EventID: d.EventID, Service: d.Service, Environment: d.Environment, Version: d.Version, Step: d.Step, StageName: d.StageName, OccurredAt: d.OccurredAt,
-		EventSource: d.EventSource, ProvenSender: d.ProvenSender, IsReversible: d.IsReversible,
+		EventSource: d.EventSource, ProvenSender: d.ProvenSender, IsReversible: d.IsReversible, IsJob: d.IsJob,
 	}
 }
 
@@ -156,6 +156,7 @@ func onlyMarkOf(d rules.Deployment) rules.Deployment {
 func amend(known, event rules.Deployment) rules.Deployment {
 	d := deployed.Merge(known, event)
 	d.Slot = cmp.Or(d.Slot, event.Slot)
+	d.IsJob = d.IsJob && event.IsJob
 	d.FloatingVersions = listOr(d.FloatingVersions, event.FloatingVersions)
 	if event.PreviousVersion != d.Version { // a tool that runs twice finds the version there
 		d.PreviousVersion = cmp.Or(d.PreviousVersion, event.PreviousVersion)

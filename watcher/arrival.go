@@ -25,6 +25,8 @@ type sighting struct {
 	arrival history.Arrival
 	by      history.Witness
 	course.Change
+	// servesFrom is when they first had users; zero: they are an idle slot. lastAt is when the last one showed, if no label tells.
+	servesFrom, lastAt time.Time
 	// isRolledOut says that the older instances no longer serve.
 	isRolledOut bool
 	// hasBegun says that there are new ones, but too few for a rollout. Change is theirs.
@@ -72,10 +74,14 @@ func missesUsers(e rules.Evaluation) bool {
 }
 
 func findSighting(l Lane, in LaneInput, seen *course.Turnover) sighting {
+	var found sighting
 	if seen.LabelsTell {
-		return findByLabel(l, in, seen)
+		found = findByLabel(l, in, seen)
+	} else {
+		found = findByInstances(l, seen)
 	}
-	return findByInstances(l, seen)
+	found.servesFrom = seen.FindSwitch(found.SeenAt)
+	return found
 }
 
 // isSeenServing reports whether the metrics show the watched version's label now or, without labels, its rollout.
@@ -116,7 +122,7 @@ func findByInstances(l Lane, seen *course.Turnover) sighting {
 	w, habits := l.OpenWatch, l.Ledger.Habits
 	r, isFound := findRollout(l, seen)
 	if isFound {
-		return sighting{arrival: history.Arrived, by: history.Instances, Change: r.Change, isRolledOut: r.IsWhole()}
+		return sighting{arrival: history.Arrived, by: history.Instances, Change: r.Change, lastAt: r.LastAt, isRolledOut: r.IsWhole()}
 	}
 	switch {
 	case !seen.SeesInstances():

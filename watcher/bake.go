@@ -47,6 +47,8 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "No notification was confirmed as delivered. "+breached), true
 	case breached != "" || isSilenceAgainst(w, in.EvaluationRound.Evaluations) || w.PausedQuestion != nil:
 		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, describeUnansweredBreach(unjudged))), true
+	case w.isUnconfirmedJob():
+		return l.newUnconfirmedJobEndEntry(in.Now), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
 	case l.describeWhyNoPass(in) != "":
@@ -71,6 +73,12 @@ func (l Lane) newPassEntry(in LaneInput, text string) Entry {
 	}
 	if share := in.Serving.OlderShare; share >= serving.RealShare && l.ID.FeatureFlag == "" {
 		text += fmt.Sprintf(" Older versions still serve %s of the requests.", quantity.Format(share, quantity.UnitRatio))
+	}
+	if l.OpenWatch.mayJudgeOtherEnvironment() {
+		text += " " + l.OpenWatch.describeSharedSeries()
+	}
+	if before, _ := l.Ledger.recordOf(tenure{version: l.Ledger.predecessor()}); before.Last.GoesOnIn(in.Serving.Version) {
+		text += fmt.Sprintf(" The service is still worse than before a problem that began under %s: %s", l.Ledger.predecessor(), before.Last)
 	}
 	e := l.newWatchClosedEntry(in.Now, OutcomePassed, strings.TrimSpace(text))
 	e.Ledger = new(e.Ledger.withLastWatch(func(p *PastWatch) { p.WasQuiet = in.Serving.IsQuiet && !serving.IsInShadow(l.OpenWatch.Plan) }))
@@ -99,12 +107,16 @@ func (w *Watch) withLateTroubleLimited(evaluations []rules.Evaluation) []rules.E
 	liveAt := cmp.Or(w.BakeStartedAt, w.Deployment.OccurredAt) // the event of the rollout's end may be next
 	end := liveAt.Add(time.Duration(w.Plan.BakeDuration))
 	wasMissed := w.OpenedAt.After(end) || w.firstExtendedAt.After(end.Add(2*maxBreachWaitAfterBake))
-	if !wasMissed || w.isInAnyRolloutStage() {
+	missedUntil := time.Time{}
+	if !wasMissed { // unless its event came so late
+		end, missedUntil = w.Deployment.OccurredAt.Add(time.Duration(w.Plan.BakeDuration)), w.eventTime().Add(-usualAnnouncementDelay)
+	}
+	if !wasMissed && !missedUntil.After(end) || w.isInAnyRolloutStage() {
 		return evaluations
 	}
 	evaluations = slices.Clone(evaluations)
 	for i, e := range evaluations {
-		if e.Verdict == rules.VerdictBreached && e.Attribution.BeganAt.After(end) {
+		if e.Verdict == rules.VerdictBreached && e.Attribution.BeganAt.After(end) && (wasMissed || e.Attribution.BeganAt.Before(missedUntil)) {
 			guard.Doubt{Name: guard.AfterBake, Reason: "It began after the bake would have ended."}.Limit(&evaluations[i])
 		}
 	}
@@ -126,7 +138,8 @@ func (l Lane) waitsForBreachToBeDecidedOrOver(in LaneInput, isBreached bool) boo
 	case !in.Now.Before(w.BakeEndsAt().Add(maxBreachWaitAfterBake)):
 		return false
 	case isBreached:
-		return l.mayBreachStillBeRolledBack(in) || mayBeOverSoon(w, in)
+		mayLoop := slices.ContainsFunc(in.EvaluationRound.Evaluations, func(e rules.Evaluation) bool { return e.Sign == rules.SignMayLoop })
+		return mayLoop || l.mayBreachStillBeRolledBack(in) || mayBeOverSoon(w, in)
 	}
 	return w.hasJustRecovered(in.Now) || w.isInDoubt(in.EvaluationRound.Evaluations) || in.EvaluationRound.IsReleaseInQuestion
 }
@@ -163,7 +176,7 @@ func (w *Watch) waitsForCatchUp(in LaneInput, ended time.Time) bool {
 // rolled back before must pass its whole bake.
 func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if l.Ledger.isSuspect(w.Deployment.Version) || w.hasJustRecovered(in.Now) || w.trouble.isOwn || l.Ledger.isEarlierVersionLiveInstead() {
+	if l.Ledger.isSuspect(w.Deployment.Version) || w.hasJustRecovered(in.Now) || w.trouble.isOwn || l.Ledger.isEarlierVersionLiveInstead() || w.isUnconfirmedJob() {
 		return Entry{}, false
 	}
 	if in.Now.Before(w.BakeStartedAt.Add(time.Duration(w.Plan.MinBakeDuration))) || !w.KeptByVoteAt.IsZero() || w.WasQuestionUnanswered || w.WasQuestionUndelivered {

@@ -13,26 +13,19 @@ import (
 )
 
 // A version label that no one raises tells no versions apart. A watch that finds one goes on as if its plan had no label.
-// A restart near an early event looks the same, so the watch that finds it first takes that back if its version gets a label.
-
-// givenUpLabel is what a watch needs to take a constant back.
-type givenUpLabel struct {
-	selection rules.SeriesSelection
-	// habit is the lane's constant before this watch.
-	habit string
-}
 
 // newConstantLabelNote has a text only the first time that the lane finds a constant.
 func newConstantLabelNote(l Lane, seen *course.Turnover) (Entry, bool) {
 	w, labels := l.OpenWatch, seen.ListLabels()
-	if w.start.hasOwnLabel { // the rules may be reading the time before it once more
+	if w.start.witness == history.Label { // the rules may be reading the time before it once more
 		return Entry{}, false
 	}
 	if _, hasCome := seen.FindVersion(); hasCome || len(labels) != 1 || !seen.LabelsTell || w.reopens != nil || w.wasDiscovered || w.Plan.SeriesSelection.PodLabel != "" {
 		return Entry{}, false
 	}
 	label, known := labels[0].Label, l.Ledger.Habits.Constant
-	if wasAnnounced(l, label) || label != known && !hasOutlivedRollout(l, seen, labels[0]) {
+	followsReleases := seen.HasLabelChanged && areSpelledAlike(label, versionname.Code(w.Deployment.Version)) // so a restart near an early event proves nothing
+	if wasAnnounced(l, label) || followsReleases || label != known && !hasOutlivedRollout(l, seen, labels[0]) {
 		return Entry{}, false
 	}
 	e := newNoteAboutStart(topic.ConstantLabel, history.Start{Constant: label}, "")
@@ -40,31 +33,6 @@ func newConstantLabelNote(l Lane, seen *course.Turnover) (Entry, bool) {
 		e.Text = describeConstant(label) + " To compare old and new instances side by side, put the deployed version or commit into that label."
 	}
 	return e, true
-}
-
-// listTellingVersions drops the versions of the metrics while the watch does without labels, unless they prove its constant wrong.
-func listTellingVersions(l Lane, in LaneInput) []rules.SeenVersion {
-	w := l.OpenWatch
-	if w == nil || w.start.constant == "" {
-		return in.SeenVersions
-	}
-	if w.start.givenUp == nil || w.RollbackDecision != nil || len(in.SeenVersions) == 0 {
-		return nil
-	}
-	own, _ := l.findLabelOfWatchedVersion(in.SeenVersions, in.Now)
-	if own == w.start.constant || !hasLabel(in.SeenVersions, own) {
-		return nil
-	}
-	return in.SeenVersions
-}
-
-// newChangedLabelNote ends a constant. It relies on listTellingVersions.
-func newChangedLabelNote(l Lane, in LaneInput) (Entry, bool) {
-	if l.OpenWatch == nil || l.OpenWatch.start.givenUp == nil || len(in.SeenVersions) == 0 {
-		return Entry{}, false
-	}
-	const text = "The version label has changed after all. Bakewatch tells the versions apart again, and looks for a rollback target."
-	return newNoteAboutStart(topic.ConstantLabel, history.Start{EndsConstant: true}, text), true
 }
 
 func describeConstant(label string) string {
@@ -107,12 +75,9 @@ func wasAnnounced(l Lane, label string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return name != "" && versionname.IsSameCode(name, label) })
 }
 
-// applyConstantLabel changes the lane's own copy of the watch. habit is the lane's constant without this one.
-func applyConstantLabel(l *Lane, label, habit string) {
+// applyConstantLabel changes the lane's own copy of the watch.
+func applyConstantLabel(l *Lane, label string) {
 	w := l.OpenWatch
-	if label != habit {
-		w.start.givenUp = &givenUpLabel{selection: w.Plan.SeriesSelection, habit: habit}
-	}
 	plan := *w.Plan
 	plan.SeriesSelection.VersionLabel, plan.SeriesSelection.VersionJoin = "", nil
 	w.Plan = &plan
@@ -127,24 +92,6 @@ func applyConstantLabel(l *Lane, label, habit string) {
 	if w.RollbackTarget.Version == label {
 		w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan)
 	}
-}
-
-// applyChangedLabel returns the lane's own copy of the watch to its label, and to its event's time: the restart was no rollout.
-// The next search finds the target again.
-func applyChangedLabel(l *Lane) {
-	w := l.OpenWatch
-	if w.start.givenUp == nil {
-		return
-	}
-	plan := *w.Plan
-	plan.SeriesSelection, l.Ledger.Habits.Constant = w.start.givenUp.selection, w.start.givenUp.habit
-	w.Plan = &plan
-	w.start.constant, w.start.givenUp, w.start.arrival, w.start.text = "", nil, "", ""
-	if w.start.announcedAt.IsZero() || wasBreachTold(w) {
-		return
-	}
-	w.Deployment.OccurredAt, w.start.announcedAt = w.start.announcedAt, time.Time{}
-	l.Ledger = l.Ledger.withHistory(l.Ledger.History().WithStart(w.Deployment.OccurredAt))
 }
 
 // isConstantLabel keeps the metrics from offering one as a target.

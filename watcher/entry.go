@@ -116,15 +116,16 @@ type Entry struct {
 	IsLull          bool `json:"lull,omitempty"`          // noted, with a forecast: the trouble has ended
 	IsRollbackOff   bool `json:"rollback_off,omitempty"`  // noted, with a forecast: none can follow without people
 
-	Recovery       serving.Result  `json:"recovery,omitempty"`      // verified: why it hasn't recovered; noted: why it hadn't
-	IsWorse        bool            `json:"worse,omitempty"`         // verified, noted: than before the rollback
-	IsCleared      bool            `json:"cleared,omitempty"`       // verified: the target has had the trouble too
-	Totals         *serving.Totals `json:"totals,omitempty"`        // decided, done, verified, closed, opened: of the watch so far; noted: of an ended one
-	TimesByHarm    bool            `json:"times_by_harm,omitempty"` // opened: its time degraded ends with the harm. Older watches keep their figure
-	Withheld       string          `json:"withheld,omitempty"`      // closed: the end of Text, if shadow mode has kept Bakewatch from acting
-	HarmGoesOn     bool            `json:"harm_goes_on,omitempty"`  // closed: under the version that has replaced it
-	WasSeenGone    bool            `json:"seen_gone,omitempty"`     // verification: the bad version has no series left
-	IsNewerVersion bool            `json:"newer,omitempty"`         // noted: DiscoveredVersion came after the watched one
+	Recovery        serving.Result  `json:"recovery,omitempty"`      // verified: why it hasn't recovered; noted: why it hadn't
+	IsWorse         bool            `json:"worse,omitempty"`         // verified, noted: than before the rollback
+	HasOlderProblem bool            `json:"older_problem,omitempty"` // verified: it has recovered to a target that was bad already
+	IsCleared       bool            `json:"cleared,omitempty"`       // verified: the target has had the trouble too
+	Totals          *serving.Totals `json:"totals,omitempty"`        // decided, done, verified, closed, opened: of the watch so far; noted: of an ended one
+	TimesByHarm     bool            `json:"times_by_harm,omitempty"` // opened: its time degraded ends with the harm. Older watches keep their figure
+	Withheld        string          `json:"withheld,omitempty"`      // closed: the end of Text, if shadow mode has kept Bakewatch from acting
+	HarmGoesOn      bool            `json:"harm_goes_on,omitempty"`  // closed: under the version that has replaced it
+	WasSeenGone     bool            `json:"seen_gone,omitempty"`     // verification: the bad version has no series left
+	IsNewerVersion  bool            `json:"newer,omitempty"`         // noted: DiscoveredVersion came after the watched one
 
 	RollbackJob *actions.Job `json:"job,omitempty"` // noted
 

@@ -107,7 +107,7 @@ func (l Lane) ledgerBefore(d rules.Deployment) Ledger {
 	if w == nil && triesFailedRolloutAgain(l.Ledger, d) {
 		return l.Ledger.withDeploymentCancelled(l.Ledger.Ended.Deployment).withUnclearLiveVersion()
 	}
-	hasNotCome := w != nil && w.start.arrival.IsPending() && w.RollbackDecision == nil
+	hasNotCome := w != nil && w.mayNotHaveCome() && w.RollbackDecision == nil
 	if (w.HasRolloutFailed() || hasNotCome) && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
 		return l.ledgerWithoutDeployment()
 	}
@@ -253,6 +253,10 @@ func (l Lane) newWaitingDeploymentWatchEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
 	if w == nil || w.WaitingDeploymentEntry == nil || w.RollbackResult == nil {
 		return Entry{}, false
+	}
+	in.DeploymentEvent = &DeploymentEventWithPlan{Deployment: *w.WaitingDeploymentEntry.Deployment, Plan: w.WaitingDeploymentEntry.Plan}
+	if d := in.DeploymentEvent.Deployment; mustQueue(l, d, in) { // the check of the recovery goes on
+		return newQueuingNote(l, d, in), true
 	}
 	e := l.newWatchOpenedEntry(*w.WaitingDeploymentEntry.Deployment, w.WaitingDeploymentEntry.Plan, in)
 	if w.WaitingDeploymentEntry.StepReachedAt.After(e.Deployment.OccurredAt) {

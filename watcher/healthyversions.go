@@ -36,11 +36,24 @@ func (l Ledger) isReturnByPeople(d rules.Deployment) bool {
 	if d.FeatureFlag != "" && (isFlagOff(live) || l.isHealthy(live) && !l.isSuspect(live)) {
 		return false
 	}
+	if l.isRetryAfterFalseAlarm(version) {
+		return false
+	}
 	wasHealthy := l.isHealthy(version) && !slices.Contains(l.QuarantinedVersions, version)
 	undoesLastDeployment := version == l.predecessor() && !l.isSuspect(version) && !l.DidLastWatchOfVersionEndBadly(version)
 	record, hasRecord := l.recordOf(tenure{version: version})
 	wasFit := hasRecord && !record.At.IsZero() && l.describeVersion(tenure{version: version}, d).IsFit()
 	return version != live && (wasHealthy || wasFit || undoesLastDeployment)
+}
+
+// isRetryAfterFalseAlarm reports whether the version was left for an older one that is still live, and people have called that a mistake.
+func (l Ledger) isRetryAfterFalseAlarm(version string) bool {
+	firstRowOf := func(name string) int {
+		return slices.IndexFunc(l.History(), func(r history.Row) bool { return r.Version == name })
+	}
+	last, _ := l.lastWatchOf(version)
+	wasFalseAlarm := slices.ContainsFunc(l.PastWatches, func(p PastWatch) bool { return p.IsFalseAlarm && p.continues(last) })
+	return wasFalseAlarm && firstRowOf(l.expectedVersion()) < firstRowOf(version)
 }
 
 // withTrustRestored is for a version that people chose again. If it was healthy before, it becomes the best rollback

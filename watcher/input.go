@@ -5,9 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
-	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
@@ -37,8 +35,7 @@ type LaneInput struct {
 	Control              controlduty.Report
 	Discovery            *Discovery
 	Elsewhere            *ElsewhereNews
-	OwnSigns             *ownsigns.Report
-	Callers              *callers.Report
+	Findings             *Findings
 	Look                 *LookReport
 	FollowUp             *followup.Report
 	Candidate            *CandidateInput
@@ -49,6 +46,9 @@ type LaneInput struct {
 	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback or judges a failed rollout
 	// CurrentVersions are in the metrics now. They come with LiveVersion if that differs from a failed rollout's.
 	CurrentVersions []rules.SeenVersion
+
+	// IsLiveVersionAssumed is for a simulation, whose executor only repeats what was announced.
+	IsLiveVersionAssumed bool
 
 	ActiveSafetyGuards  ActiveSafetyGuards
 	ClockStep           *ClockStep // nil: the clock never stepped

@@ -112,7 +112,6 @@ type Watch struct {
 	IsRolloutSlow            bool
 
 	ruleOfGraveHarm       string // empty: none is noted
-	rulesNotedForTasks    []string
 	rulesNotedWithinMax   []string
 	wasColdStartNoted     bool
 	rulesNotedWithoutData []string

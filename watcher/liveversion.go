@@ -40,6 +40,12 @@ func (o *LiveVersionObservation) isSteadyFor(d time.Duration) bool {
 	return o.IsFresh && o.SameAnswerCount >= minSameLiveVersionAnswers && o.SameAnswerFor >= d
 }
 
+// followsVersionOf reports whether the answer has replaced that watch's version for so long. It takes nil for both.
+// One that is older than the watch was given while another version was expected.
+func (o *LiveVersionObservation) followsVersionOf(w *Watch, d time.Duration, now time.Time) bool {
+	return o != nil && w != nil && o.WasExpectedLive && o.isSteadyFor(d) && o.SameAnswerFor <= now.Sub(w.OpenedAt)
+}
+
 // LiveVersionMismatch says that another version is live than was announced.
 type LiveVersionMismatch struct {
 	LiveVersion     string `json:"live"`

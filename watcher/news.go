@@ -48,6 +48,7 @@ func newsOf(w *Watch, e Entry) attention.News {
 		n.MayRollBack, n.HarmGoesOn = !e.IsRollbackOff, !e.IsLull
 	case e.NoteTopic == NoteTopicGraveHarm:
 		n.Kind, n.MissesWork = attention.GraveHarm, true // nothing is worse
+	case e.EndsUnconfirmedJob():
 	case e.Kind == EntryWatchClosed && (e.Outcome == OutcomeUndecided || e.Outcome == OutcomeBreachedButLeftLive) && w.RollbackDecision == nil:
 		n.Kind, n.RollbackAt, n.MayRollBack, n.HarmGoesOn = attention.End, time.Time{}, false, goesOn(e.Evaluations)
 		n.NeedsPerson = attention.EndNeedsPerson(r, w.Plan, e.Evaluations) || w.WasQuestionUnanswered || w.WasQuestionUndelivered

@@ -18,7 +18,9 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 	if l.SuspendedReason != "" {
 		return Entry{}, false
 	}
-	in.SeenVersions = listTellingVersions(l, in)
+	if l.OpenWatch != nil && l.OpenWatch.start.constant != "" { // it does without labels
+		in.SeenVersions = nil
+	}
 	for _, try := range transitions {
 		if e, ok := try(l, in); ok {
 			return l.completeEntry(e, in), true
@@ -94,7 +96,7 @@ var whatFollows = []transition{
 	Lane.newRollbackDelayNote,
 	newWorseNote,
 	newStartNote,
-	newChangedLabelNote,
+	newWitnessNote,
 	newPassWithdrawnNote,
 	newGivenUpEntry,
 	Lane.newFailedRolloutEndEntry,
@@ -126,10 +128,8 @@ var informationForPeople = []transition{
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
 	Lane.newSignNote,
-	Lane.newTaskNote,
 	newWithinMaxNote,
-	Lane.newOwnSignsNote,
-	newCallersNote,
+	newFindingsNote,
 	newEarlierTotalsNote,
 	newLookNote,
 	newFollowUpNote,
@@ -222,8 +222,9 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 	w := l.OpenWatch
 	barred := w.barredVoters()
 	groups, fallbackReasons := in.OnCall.onCallOrPlanPeopleByGroup(*w.Plan, barred)
+	evaluations = l.findGuess(in).limit(w.Plan, w.withLateTroubleLimited(evaluations))
 	c := authority.RulingInput{
-		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: w.withControlAwaited(w.withLateTroubleLimited(evaluations), in.Now), RollbackTarget: l.weighTarget(in.Serving), BarredVoters: barred, Now: in.Now, Release: in.Release,
+		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: w.withControlAwaited(evaluations, in.Now), RollbackTarget: l.weighTarget(in.Serving), BarredVoters: barred, Now: in.Now, Release: in.Release,
 		OnCallPeopleByGroup: groups, OnCallFallbackReasons: fallbackReasons,
 		WasRolledBackBefore: w.WasRolledBackBefore && !l.Ledger.MayGoBackOnceMore(w.Deployment), WasQuarantineLifted: l.Ledger.isReturnAfterFalseAlarm(w.Deployment),
 		IsRollbackDeployment: w.IsRollbackDeployment, RollbacksDisarmedReason: in.ActiveSafetyGuards.DisarmedReason, ClockSkewReason: in.ActiveSafetyGuards.ClockSkewReason, BudgetSpentReason: w.budgetSpentReasonNowOrWhenAsked(in.ActiveSafetyGuards.BudgetSpentReason),
@@ -260,7 +261,7 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 func (l Lane) inputHasUsableEvaluations(in LaneInput) bool {
 	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil &&
 		!l.mayToolHaveGoneBack(in) && !l.isBeingReplaced(in) && !l.isBeingReverted(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound) &&
-		!predatesStart(l.OpenWatch, in)
+		!predatesStart(l.OpenWatch, in) && !predatesFinding(l.OpenWatch, in.EvaluationRound)
 }
 
 // newRollbackIntentEntry records what is about to be done about the decision: a rollback, or the plan's

@@ -65,6 +65,10 @@ func AdvisePromotion(ctx context.Context, desk Desk, about PromotionAdviceReques
 		return PromotionAdvice{}, fmt.Errorf("service %q was never watched: %w", about.Service, ErrNotFound)
 	}
 	advice := view.PromotionAdviceFor(about.Version, about.Stage)
+	mayBeOfEarlierRelease := about.Version == "" && (view.Outcome != "" || view.QueuedEventID != "")
+	if mayBeOfEarlierRelease && advice.Verdict == PromotionVerdictPromote {
+		advice.Verdict, advice.Reason = PromotionVerdictHold, fmt.Sprintf("%s has passed, but that may be the release before yours. Name the version.", view.Version)
+	}
 	if about.Revision != "" {
 		advice.Verdict, advice.Reason = PromotionVerdictHold, fmt.Sprintf(`Revision %q is unknown. Does a source with use = "kubernetes" follow the workload?`, about.Revision)
 	}

@@ -17,7 +17,7 @@ import (
 // An event doesn't end the watch of the version that serves. It waits in the ledger's queue until its
 // instances appear, or that watch ends. Then it is handled as if it had just come.
 
-// Beyond these limits, the queue is handled at once. Every entry that opens or closes a watch carries it.
+// Beyond these limits, the oldest version gives way. Every entry that opens or closes a watch carries it.
 const (
 	maxQueuedEvents = 16
 	maxQueuedBytes  = 64 << 10
@@ -26,7 +26,21 @@ const (
 // mustQueue is for an event that would open a watch.
 func mustQueue(l Lane, d rules.Deployment, in LaneInput) bool {
 	plan := in.DeploymentEvent.Plan
-	return l.OpenWatch != nil && l.OpenWatch.RollbackDecision == nil && mayWait(l, d, plan) && !mayHaveCome(l, d, in)
+	return l.OpenWatch.keepsJudging() && mayWait(l, d, plan) && !mayHaveCome(l, d, in)
+}
+
+// keepsJudging is true for a watch that judges its version, or the recovery after its rollback. It takes nil.
+func (w *Watch) keepsJudging() bool {
+	if w == nil || w.RollbackDecision == nil {
+		return w != nil
+	}
+	return w.RollbackResult != nil && w.HasRollbackOrFallbackSucceeded() && w.VerificationEntry == nil
+}
+
+// wouldShowSuccessor reports whether the lane's witnesses see a version come.
+func (l Lane) wouldShowSuccessor() bool {
+	w := l.OpenWatch
+	return w.Plan.SeriesSelection.TellsVersionsApart() || w.start.arrival == history.Arrived && l.Ledger.Habits.ReplacesInstances
 }
 
 // mayWait is false if no witness would see the version come, and for a change that has been made for good already.
@@ -38,12 +52,12 @@ func mayWait(l Lane, d rules.Deployment, plan *rules.Plan) bool {
 // mayHaveCome is true in doubt. Then the event's time stands.
 func mayHaveCome(l Lane, d rules.Deployment, in LaneInput) bool {
 	w := l.OpenWatch
-	if w.start.arrival == history.Overdue || w.HasRolloutFailed() && !w.IsBreached() {
+	if w.RollbackDecision == nil && (w.start.arrival == history.Overdue || w.isUnconfirmedJob() || w.HasRolloutFailed() && !w.IsBreached()) {
 		return true // there is no watch to protect
 	}
 	hasLabels := w.Plan.SeriesSelection.TellsVersionsApart()
-	if !hasLabels && (w.start.arrival != history.Arrived || !l.Ledger.Habits.ReplacesInstances) {
-		return true
+	if !l.wouldShowSuccessor() && !d.IsJob {
+		return true // the sender's word is all that there is
 	}
 	seen := in.Serving.Turnover
 	if seen == nil || predatesStart(w, in) {
@@ -51,7 +65,9 @@ func mayHaveCome(l Lane, d rules.Deployment, in LaneInput) bool {
 	}
 	labels, at := seen.ListLabels(), cmp.Or(d.OccurredAt, in.Now)
 	if !hasLabels || len(labels) == 0 {
-		return hasLabels && seen.At.IsZero() || isBeingRolledOver(w, d, seen, at)
+		hasNeverShown := seen.At.IsZero() && w.start.witness == "" && !seen.LabelsTell // as if no rule reads requests
+		isBlindForGood := seen.At.IsZero() && in.Now.Sub(at) > rolloutsToGiveUp*time.Duration(w.Plan.MaxRolloutDuration)
+		return (hasNeverShown || isBlindForGood) && !d.IsJob || isBeingRolledOver(w, d, seen, at)
 	}
 	isNew := func(p course.Presence) bool {
 		return isNewLabel(l, p, later(w.Deployment.OccurredAt, at.Add(-maxLookBack))) && !isNamedInQueue(l, p.Label)
@@ -62,11 +78,12 @@ func mayHaveCome(l Lane, d rules.Deployment, in LaneInput) bool {
 
 // isBeingRolledOver reports whether instances were replaced after the watch's own rollout: most before the event, or any since.
 func isBeingRolledOver(w *Watch, d rules.Deployment, seen *course.Turnover, at time.Time) bool {
-	rolledOutAt := cmp.Or(w.BakeStartedAt, w.Deployment.OccurredAt).Add(maxScrapeDelay)
+	rolledOutAt := cmp.Or(w.RollbackEndedAt, w.BakeStartedAt, w.Deployment.OccurredAt).Add(maxScrapeDelay)
 	since := seen.FindReplacement(at.Add(-maxScrapeDelay))
 	addsBeside := d.Strategy == rules.StrategyCanary || d.Strategy == rules.StrategyBlueGreen
 	hasBegun := since.New > 0 && (since.Left > 0 || addsBeside)
-	return !seen.SeesInstances() || hasBegun || seen.FindReplacement(later(rolledOutAt, at.Add(-maxLateness))).IsMost()
+	isOnlyProxy := !seen.SeesInstances() && !seen.At.IsZero() // no data is no appearance
+	return isOnlyProxy && !d.IsJob || hasBegun || seen.FindReplacement(later(rolledOutAt, at.Add(-maxLateness))).IsMost()
 }
 
 func isLabelOf(l Lane, label string, d rules.Deployment) bool {
@@ -93,10 +110,9 @@ func newEntryForQueuedVersion(l Lane, d rules.Deployment, in LaneInput) (e Entry
 	case isRepeat:
 		return Entry{}, true
 	case d.Step == rules.DeploymentCancelled && d.FailureStatus == "":
-		q.Events = slices.Concat(q.Events[:q.Due], slices.DeleteFunc(slices.Clone(q.Waiting()), isOfVersion))
-		return newQueueNote(q, d.Version+" was cancelled before it appeared."), true
+		return newQueueNote(q.Without(isOfVersion, "", in.Now), d.Version+" was cancelled before it appeared."), true
 	case q.Due == 0 && !mayWait(l, d, in.DeploymentEvent.Plan):
-		return newReleaseFromQueueNote(l, first), true
+		return newReleaseFromQueueNote(l, first, in.Now), true
 	}
 	return newQueuingNote(l, d, in), true
 }
@@ -104,8 +120,8 @@ func newEntryForQueuedVersion(l Lane, d rules.Deployment, in LaneInput) (e Entry
 // newQueuingNote tells of a version once, and of its failure.
 func newQueuingNote(l Lane, d rules.Deployment, in LaneInput) Entry {
 	q, serving := l.Ledger.Queue, l.OpenWatch.Deployment.Version
-	if isFull := len(q.Events) >= maxQueuedEvents || JSONSize(q.Events) >= maxQueuedBytes; isFull && q.Due == 0 {
-		return newReleaseFromQueueNote(l, q.IndexOfLastVersion())
+	for len(q.Waiting()) >= maxQueuedEvents || JSONSize(q.Waiting()) >= maxQueuedBytes {
+		q = q.WithoutOldest(d.Version, in.Now)
 	}
 	if d.OccurredAt.IsZero() || d.OccurredAt.After(in.Now) {
 		d.OccurredAt = in.Now
@@ -131,6 +147,9 @@ func applyQueue(l *Lane, e Entry) {
 		return
 	}
 	l.Ledger.Queue = *e.Queue
+	if slices.ContainsFunc(e.Queue.Events, func(d rules.Deployment) bool { return l.OpenWatch.isWaiting(d.Version) }) && l.OpenWatch.RollbackResult != nil {
+		newOpenWatchApplier(func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil })(l, e)
+	}
 	if len(e.Evaluations) > 0 {
 		newOpenWatchApplier(func(w *Watch, e Entry) { w.evaluationsWhenQueued = e.Evaluations })(l, e)
 	}
@@ -162,14 +181,18 @@ func measuredBeforeSuccessor(w *Watch, last []rules.Evaluation, now time.Time) [
 
 func newQueueNote(q history.Queue, text string) Entry {
 	if len(q.Events) == 0 {
-		q = history.Queue{}
+		q = history.Queue{Ended: q.Ended}
 	}
 	return Entry{Kind: EntryNoted, NoteTopic: topic.Queued, Queue: &q, Text: text}
 }
 
 // newReleaseFromQueueNote makes the events from one on due. Earlier versions were overtaken, and never came.
-func newReleaseFromQueueNote(l Lane, first int) Entry {
+func newReleaseFromQueueNote(l Lane, first int, now time.Time) Entry {
 	q := l.Ledger.Queue
+	if first > 0 {
+		overtaken := history.Queue{Events: q.Events[:first], Ended: q.Ended}
+		q.Ended = overtaken.Without(isAnyEvent, q.Events[first].Version, now).Ended
+	}
 	q.Events = slices.Clone(q.Events[first:])
 	for i := range q.Events { // they come after a rollback, or a change of settings, that was made meanwhile
 		q.Events[i].OccurredAt = later(q.Events[i].OccurredAt, l.Ledger.LiveSince)
@@ -192,14 +215,14 @@ func newEntryFromQueue(l Lane, in LaneInput) (Entry, bool) {
 		q.Events, q.Due = q.Events[1:], q.Due-1
 		return newQueueNote(q, ""), true
 	case l.OpenWatch == nil:
-		l.Ledger.Queue = q.WithoutFailures()
-		return newReleaseFromQueueNote(l, 0), true
+		l.Ledger.Queue = q.WithoutFailures(in.Now)
+		return newReleaseFromQueueNote(l, 0, in.Now), true
 	}
 	first := findFirstThatCame(l, in)
 	if first < 0 {
 		return Entry{}, false
 	}
-	return newReleaseFromQueueNote(l, first), true
+	return newReleaseFromQueueNote(l, first, in.Now), true
 }
 
 // findFirstThatCame returns the index of an event, or -1. Without labels, instances have the version that was announced last.
@@ -216,9 +239,11 @@ func findFirstThatCame(l Lane, in LaneInput) int {
 }
 
 // withoutOvertakenEvents is for a deployment that ends the open watch. What waited for that is older, and won't come any more.
-func withoutOvertakenEvents(l Ledger, w *Watch, newer successor) Ledger {
+func withoutOvertakenEvents(l Ledger, w *Watch, newer successor, now time.Time) Ledger {
 	if l.Queue.Due == 0 && newer.knownBy == history.Event && !versionname.IsSameCode(newer.Version, w.Deployment.Version) {
-		l.Queue = history.Queue{}
+		l.Queue = l.Queue.Without(isAnyEvent, newer.Version, now)
 	}
 	return l
 }
+
+func isAnyEvent(rules.Deployment) bool { return true }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
@@ -58,6 +60,9 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	e := Entry{Kind: EntryRollbackVerification, Evaluations: round.Evaluations, WasSeenGone: in.Serving.IsRolledAway}
 	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(round.Evaluations)
 	seen, live := cmp.Or(in.LiveVersion, &LiveVersionObservation{}), ""
+	if isNamedInQueue(l, seen.Version) { // a GitOps tool names it before it serves
+		seen = &LiveVersionObservation{}
+	}
 	if seen.IsFresh {
 		live = seen.Version
 	}
@@ -70,6 +75,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	isHealthy := round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && found.Remains == "" && !in.Serving.HasJustCrashed && !w.lacksRequestsToVerify(round.Evaluations)
 	failsToo := l.mayClear() && w.doesTargetFailToo(in.Serving, round.Evaluations)
 	isClear := (found.IsClear || failsToo && breached != "") && !w.awaitsSync()
+	isHarm := func(e rules.Evaluation) bool { return stopsPass(w.Plan, e) && !missesUsers(e) }
 	switch {
 	case live == w.Deployment.Version: // the next answers show whether the rollback was undone
 		return Entry{}, false
@@ -90,6 +96,12 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	case found.Remains != "":
 		e.Recovery = serving.Partial
 		e.Text = strings.TrimSpace(fmt.Sprintf("The rollback to %s is incomplete. %s %s", w.RollbackIntent.Subject.TargetVersion, found.Remains, describeProblem(cmp.Or(found.Harm, breached))))
+	case in.Serving.Newer != "" && breached != "" && !slices.ContainsFunc(round.Evaluations, isHarm):
+		e.ServiceRecovered = true
+		e.Text = fmt.Sprintf("%s Then %s took its place, without an event. No rule finds harm anymore.", w.describeRollback(""), in.Serving.Newer)
+	case breached != "" && w.isOnlyOlderProblemLeft(round.Evaluations) && !found.IsTargetUnseen:
+		e.ServiceRecovered, e.HasOlderProblem = true, true
+		e.Text = fmt.Sprintf("%s That has worked. The problem from before %s remains: %s", w.describeRollback(live), w.Deployment.Version, breached)
 	case breached != "":
 		e.Recovery = w.compareWithBreach(found, round.Evaluations)
 		e.Text = w.describeRollback(live) + " " + describeProblem(cmp.Or(evaluationOfRule(found.Rule, round.Evaluations).Reason, breached))
@@ -102,7 +114,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
 	}
 	e = w.markIfWorse(e, found)
-	e.IsCleared = isClearing(e, failsToo || l.mayClear() && w.isTargetDownToo(e))
+	e.IsCleared = !e.HasOlderProblem && isClearing(e, failsToo || l.mayClear() && w.isTargetDownToo(e))
 	return e, true
 }
 
@@ -142,6 +154,33 @@ func describeProblem(reason string) string {
 func (w *Watch) lacksRequestsToVerify(evaluations []rules.Evaluation) bool {
 	spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName)
 	return target.JudgesRequests(spec) && evaluationOfRule(spec.Name, evaluations).Verdict == rules.VerdictLowTraffic
+}
+
+// isOnlyOlderProblemLeft reports whether the deciding rule finds clearly less than it did, and no rule more than before the deployment.
+// A major outage needs people, however old it is.
+func (w *Watch) isOnlyOlderProblemLeft(evaluations []rules.Evaluation) bool {
+	margin := rules.DefaultRegressionMargin
+	for _, e := range evaluations {
+		if !stopsPass(w.Plan, e) {
+			continue
+		}
+		older := evaluationOfRule(e.RuleName, w.Ruling.Evaluations).Attribution.OlderProblem
+		now, isKnown := badnessOfRule(e.RuleName, evaluations)
+		ruled, _ := badnessOfRule(e.RuleName, w.Ruling.Evaluations)
+		isWorseThanBefore := now.value > margin.AddTo(older)
+		if e.TotalEvents > 0 {
+			counted := picture.Level{Sum: now.value * e.TotalEvents, Count: e.TotalEvents}
+			isWorseThanBefore = course.RankOf(picture.Errors, counted, picture.Level{Sum: older * e.TotalEvents, Count: e.TotalEvents}) == course.Worse
+		}
+		isNoBetter := e.RuleName == w.Ruling.DecidingRuleName && now.value > (older+ruled.value)/2
+		wasNoWorse := e.RuleName == w.Ruling.DecidingRuleName && ruled.value <= margin.AddTo(older)
+		spec, _ := w.Plan.FindRule(e.RuleName)
+		isGrave := spec.Kind == "error-rate" && now.value >= course.GraveShare
+		if older == 0 || !isKnown || isGrave || now.lowerIsWorse || isWorseThanBefore || isNoBetter || wasNoWorse {
+			return false
+		}
+	}
+	return !w.RollbackIntent.RunsFallbackInsteadOfRollback && !w.isPartOfMore()
 }
 
 // compareWithBreach is for a service that is still in trouble. The blame is in doubt only if the whole release has gone back, and its

@@ -43,7 +43,7 @@ func (l Lane) findReplacement(in LaneInput) (string, history.Witness) {
 	case found != nil && !w.IsUnannounced && !l.ExplainsDiscovery(*found) && found.hasReplaced(w.CurrentlyJudgedDeployment().Version):
 		return found.Label, history.Label
 	case l.doLabelsShowVersion(in.Serving):
-	case live != nil && live.WasExpectedLive && live.isSteadyFor(lateAnnouncementGracePeriod) && versionname.RulesOut(live.Version, w.Deployment.Version):
+	case live.followsVersionOf(w, lateAnnouncementGracePeriod, in.Now) && versionname.RulesOut(live.Version, w.Deployment.Version):
 		return live.Version, history.Executor
 	}
 	return "", ""

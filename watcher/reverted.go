@@ -27,7 +27,7 @@ type revert struct {
 // nameRevertTarget returns "" unless a return to that name would undo the watched deployment.
 func (l Lane) nameRevertTarget(name string) string {
 	w := l.OpenWatch
-	if w == nil || w.RollbackDecision != nil || w.reopens != nil || w.HasRolloutFailed() || l.ID.FeatureFlag != "" || name == "" {
+	if w == nil || w.RollbackDecision != nil || w.reopens != nil || w.HasRolloutFailed() || w.start.isAwaited() || l.ID.FeatureFlag != "" || name == "" {
 		return ""
 	}
 	if len(w.Controls) > 0 && w.Controls.Last().StoppedAt.IsZero() {
@@ -59,7 +59,7 @@ func (l Lane) findRevert(in LaneInput) revert {
 		return revert{l.nameRevertTarget(seen.Return.Label), seen.Return.At, history.Label}
 	case seen.IsReplaced:
 		return revert{l.nameRevertTarget(seen.Newer), in.Now.Add(-time.Minute), history.Label}
-	case live == nil, !live.WasExpectedLive, !live.isSteadyFor(revertGracePeriod), l.doLabelsShowVersion(seen):
+	case !live.followsVersionOf(l.OpenWatch, revertGracePeriod, in.Now), l.doLabelsShowVersion(seen):
 		return revert{}
 	}
 	return revert{l.nameRevertTarget(live.Version), in.Now.Add(-live.SameAnswerFor), history.Executor}

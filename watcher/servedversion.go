@@ -130,5 +130,5 @@ func (w *Watch) failsToServe() bool {
 	isDown := w.IsLikelyCauseOfBreach() && w.KeptByVoteAt.IsZero() && slices.ContainsFunc(w.Plan.Rules, func(spec rules.RuleSpec) bool {
 		return spec.WatchesLife() && slices.Contains(w.Ruling.BreachedRuleNames, spec.Name)
 	})
-	return isDown || w.HasRolloutFailed() || w.start.arrival.IsPending() || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
+	return isDown || w.HasRolloutFailed() || w.mayNotHaveCome() || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
 }

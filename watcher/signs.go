@@ -2,10 +2,12 @@ package watcher
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
@@ -91,6 +93,9 @@ func isQuiet(plan *rules.Plan, e rules.Evaluation) bool {
 	return spec.IsSideRule()
 }
 
+// countsConnections matches the selector of a proxy that sees no requests.
+var countsConnections = regexp.MustCompile(`^\w*_connections_`)
+
 // withCaveatsOfPass adds what the pass doesn't rest on.
 func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) string {
 	if w.trouble.symptom != "" {
@@ -101,13 +106,13 @@ func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) s
 	if witness := w.findSoleWitness(evaluations); witness != "" {
 		text += " Its " + witness + " ran well. Requests weren't judged."
 	}
+	if countsConnections.MatchString(read.FindServiceRequests(*w.Plan)) {
+		text += " Only its connections were judged, and no answers."
+	}
 	for _, e := range evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); spec.Origin == rules.OriginShape && e.Verdict == rules.VerdictBreached {
 			text += fmt.Sprintf(" Rule %q is still breached, but a guess holds no version back. %s", phrase.Rule(w.Plan, e.RuleName), e.Summarize())
 			continue
-		}
-		if hasTaskFinding(w.Plan, e) {
-			text += " " + e.TaskFinding
 		}
 		switch e.Sign {
 		case rules.SignNotJudged:

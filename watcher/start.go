@@ -35,11 +35,17 @@ type watchStart struct {
 	// holdsBake says that the tool's word isn't enough to begin the bake, and isFinished that it has given that.
 	holdsBake, isFinished bool
 	constant              string
-	givenUp               *givenUpLabel // nil: there is no constant, or an earlier watch has found it
-	hasOwnLabel           bool          // the metrics have shown the version under one
+	// witness has shown that the samples are the version's, and isLive that the executor has named it.
+	witness         history.Witness
+	isLive, isGuess bool
 	// rowsBeforeReading are those that the metrics have added to since the watch opened.
 	rowsBeforeReading []history.Row
 	text              string // of the last note that still holds
+}
+
+// isAwaited is true for a version that the witnesses would have seen.
+func (s watchStart) isAwaited() bool {
+	return s.arrival == history.Awaited || s.arrival == history.Overdue
 }
 
 // owesNoShare is true while a version is awaited beyond its tool's word, or beyond roll_out.
@@ -80,9 +86,10 @@ func newStartNote(l Lane, in LaneInput) (Entry, bool) {
 	found := findSighting(l, in, seen)
 	switch {
 	case found.arrival == history.Arrived && isAnnouncedLate(l, found, seen.At):
-		lateness := phrase.Duration(w.eventTime().Sub(found.SeenAt).Round(time.Second))
-		text := fmt.Sprintf("%s began to roll out %s before its event. Bakewatch judges it from there, and compares with the time before.", w.Deployment.Version, lateness)
-		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Arrived, KnownBy: found.by, MovesTo: found.SeenAt}, text), true
+		return newLateEventNote(w, found), true
+	case found.arrival == history.Arrived && seen.HasFailedWhileIdle() && found.servesFrom.After(w.Deployment.OccurredAt) && mayMoveStart(w):
+		text := w.Deployment.Version + " has its users now. What it answered before the switch doesn't count."
+		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Arrived, KnownBy: found.by, MovesTo: found.servesFrom}, text), true
 	case found.arrival == history.Arrived && isOlderThanPast(l, found, seen):
 		text := fmt.Sprintf("%s has served for over %s before its event. Bakewatch counts from the event, so it compares the version with itself.", w.Deployment.Version, rules.Duration(maxLookBack))
 		return newNoteAboutStart(topic.StartFound, history.Start{Arrival: history.Unclear}, text), true
@@ -90,6 +97,17 @@ func newStartNote(l Lane, in LaneInput) (Entry, bool) {
 		return newArrivalNote(w, found, seen.At)
 	}
 	return newWaitNote(w, found, seen, in.Now)
+}
+
+func newLateEventNote(w *Watch, found sighting) Entry {
+	s := history.Start{Arrival: history.Arrived, KnownBy: found.by, MovesTo: found.servesFrom}
+	s.IsGuess = found.by == history.Instances && w.eventTime().Sub(found.lastAt) > rules.MaxDeployAnnouncementDelay
+	lateness := phrase.Duration(w.eventTime().Sub(s.MovesTo).Round(time.Second))
+	text := fmt.Sprintf("%s began to roll out %s before its event. Bakewatch judges it from there, and compares with the time before.", w.Deployment.Version, lateness)
+	if s.IsGuess {
+		text = fmt.Sprintf("The instances were replaced %s before the event of %s. Bakewatch judges it from there. That is a guess, so it asks before a rollback.", lateness, w.Deployment.Version)
+	}
+	return newNoteAboutStart(topic.StartFound, s, text)
 }
 
 func newNoteAboutStart(name NoteTopic, s history.Start, text string) Entry {
@@ -106,13 +124,13 @@ func wasBreachTold(w *Watch) bool {
 // isAnnouncedLate trusts instances without a label only once the metrics are past the event. Until then, they may lack its real rollout.
 func isAnnouncedLate(l Lane, found sighting, readUntil time.Time) bool {
 	w := l.OpenWatch
-	isLate := found.SeenAt.After(findEndOfLastRollout(l)) && w.eventTime().Sub(found.SeenAt) > usualAnnouncementDelay
+	isLate := found.servesFrom.After(findEndOfLastRollout(l)) && w.eventTime().Sub(found.servesFrom) > usualAnnouncementDelay
 	isLastRollout := found.isRolledOut && isFullyLiveStep(w.SeenDeploymentEvents[0].Step) && readUntil.Sub(w.eventTime()) >= timeToSeePromptRollout
 	isProven := found.by == history.Label || isLastRollout
 	return isLate && isProven && mayMoveStart(w)
 }
 
-// isOlderThanPast is true for a label that was there in all of the last half hour, although the lane knew another version.
+// isOlderThanPast is true for a label that has been there for as long as the metrics go back, although the lane knew another version.
 func isOlderThanPast(l Lane, found sighting, seen *course.Turnover) bool {
 	w := l.OpenWatch
 	isOld := found.SeenAt.IsZero() && w.eventTime().Sub(seen.FirstAt) >= maxLookBack && found.isRolledOut
@@ -161,7 +179,7 @@ func newWaitNote(w *Watch, found sighting, seen *course.Turnover, now time.Time)
 	case arrival == history.Awaited && isTimeUp && !w.HasRolloutFailed() && w.Question == nil:
 		text := fmt.Sprintf("%s hasn't appeared %s after its event. %s Bakewatch waits for it for up to %s in all, and won't roll back meanwhile. Check the rollout, or end the watch: bakewatch cancel %d",
 			version, rollOut, describeWhatServes(seen), rolloutsToGiveUp*rollOut, w.Seq)
-		if serving.IsInShadow(w.Plan) { // it pages no one
+		if serving.IsInShadow(w.Plan) || w.isUnconfirmedJob() { // they page no one
 			return newNoteAboutStart(topic.Awaited, history.Start{Arrival: history.Overdue}, text), true
 		}
 		return newNoteAboutStart(topic.NeverAppeared, history.Start{Arrival: history.Overdue}, text), true
@@ -228,17 +246,17 @@ func applyStart(l *Lane, e Entry) {
 	}
 	w, s := *l.OpenWatch, *e.Start
 	l.OpenWatch = &w
-	habits := l.Ledger.Habits
-	l.Ledger.Habits = habits.After(w.start.arrival, s)
-	if s.Constant != "" {
-		applyConstantLabel(l, s.Constant, habits.Constant)
+	l.Ledger.Habits = l.Ledger.Habits.After(w.start.arrival, s)
+	switch {
+	case s.Constant != "":
+		applyConstantLabel(l, s.Constant)
 		return
-	}
-	hasArrivedByLabel := s.Arrival == history.Arrived && s.KnownBy == history.Label
-	w.start.hasOwnLabel = w.start.hasOwnLabel || hasArrivedByLabel || s.EndsConstant
-	if s.EndsConstant {
-		applyChangedLabel(l)
-		return
+	case s.KnownBy == history.Executor:
+		w.start.isLive = true
+	case s.IsGuess:
+		w.start.witness, w.start.isGuess = "", true
+	case s.KnownBy != "" && !s.Arrival.IsPending():
+		w.start.witness = s.KnownBy
 	}
 	if s.Arrival != "" {
 		w.start.arrival, w.start.text = s.Arrival, e.Text

@@ -184,3 +184,6 @@ func guessRecord(p PastWatch) *target.Record {
 	}
 	return &r
 }
+
+// NoteTopicTask is in journals up to 0.6.0. It names types of task that were worse.
+const NoteTopicTask NoteTopic = "task"

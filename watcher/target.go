@@ -74,7 +74,7 @@ func (l Lane) weighTarget(now serving.Now) authority.RollbackTarget {
 }
 
 func (l Ledger) weighLateTrouble(t authority.RollbackTarget, present string, now serving.Now) authority.RollbackTarget {
-	if record, _ := l.recordOf(tenure{version: t.Version}); record.HadPassed {
+	if record, _ := l.recordOf(tenure{version: t.Version}); record.HadPassed || record.Harm == "" && !record.Last.HasLostExcuse {
 		return record.Last.Compare(t, present, now)
 	}
 	return t
@@ -206,6 +206,9 @@ func (w lastWord) toRecord(l Ledger, t tenure) (target.Record, bool) {
 	if t.knownBy == history.Rollback && record.At.Before(t.from) {
 		record.IsPartial, record.WasBrief, record.IsFixed = false, false, false
 		return record.Kept(), true
+	}
+	if w.watch.IsFalseAlarm && record.Rule != "" { // however grave it seemed
+		record.IsGrave, record.NeverStarted = false, false
 	}
 	if w.watch.IsFalseAlarm || isFindingAccepted(l, w.watch, record.Rule) {
 		return record.Kept(), true

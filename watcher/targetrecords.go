@@ -48,7 +48,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	}
 	isWithdrawn := ledger.expectedVersion() != past.Version
 	record.IsPartial = w.BakeStartedAt.IsZero() || isWithdrawn
-	record.NeverStarted = record.NeverStarted || w.HasRolloutFailed() || w.start.arrival.IsPending() || l.Ledger.isEarlierVersionLiveInstead() ||
+	record.NeverStarted = record.NeverStarted || w.HasRolloutFailed() || w.mayNotHaveCome() || l.Ledger.isEarlierVersionLiveInstead() ||
 		w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
 	if request := w.Ruling.PersonRollbackRequest; request != nil && w.hasOpenOrPausedQuestion() {
 		record.Harm, record.Rule = request.RequestedBy+" requested a rollback.", authority.ManualRequestRuleName
@@ -108,6 +108,9 @@ func describeWatch(l Lane, in LaneInput, newer successor) target.Watch {
 			return evaluationOfRule(e.RuleName, w.EvaluationsWhenVersionKept).Verdict == rules.VerdictBreached && !w.isClearlyWorseThanWhenKept(now)
 		},
 	}
+	if before.Record != nil && !before.Record.IsKept && w.Deployment.Labels[target.FixesLabel] == "" {
+		seen.LeakBefore = before.Record.Leak
+	}
 	if l.Ledger.Queue.Due > 0 {
 		seen.Evaluations = measuredBeforeSuccessor(w, seen.Evaluations, in.Now)
 	}
@@ -163,7 +166,7 @@ func wouldPass(w *Watch, last []rules.Evaluation) bool {
 func (l Lane) ledgerAfterReplacement(in LaneInput, newer successor, reason string) Ledger {
 	w := l.OpenWatch
 	ledger := l.Ledger.withPastWatch(w.toPastWatch(in.Now, w.outcomeIfSupersededNow(), reason))
-	ledger = withoutOvertakenEvents(ledger, w, newer)
+	ledger = withoutOvertakenEvents(ledger, w, newer, in.Now)
 	return recordEndedWatch(l, ledger, in, newer).withoutTargetFixedBy(newer.Deployment)
 }
 

@@ -32,9 +32,6 @@ func (w *Watch) IsVersionMatchFinal(seen []rules.SeenVersion, now time.Time) boo
 
 // MayVersionMatchChange reports whether a better label may still appear, even if the rules have data.
 func (w *Watch) MayVersionMatchChange(now time.Time) bool {
-	if w.start.givenUp != nil {
-		return true
-	}
 	return w.NoTrafficText != "" && w.BakeStartedAt.IsZero() ||
 		now.Sub(w.LabelInferredAt) < MaxLabelDelay || len(w.CompanionEvents) > 0 && now.Sub(w.OpenedAt) < MaxLabelDelay
 }

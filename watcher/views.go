@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // ToView returns the open watch as people see it.
@@ -131,4 +133,28 @@ func RebuildWatchBeforeEnd(past WatchView, entries []Entry) *Watch {
 		}
 	}
 	return lane.OpenWatch
+}
+
+// ViewQueuedEvent returns an event that has no watch, because its version hasn't appeared.
+func (l Lane) ViewQueuedEvent(id string, now time.Time) (WatchView, bool) {
+	q := l.Ledger.Queue
+	if len(q.Events)+len(q.Ended) == 0 {
+		return WatchView{}, false
+	}
+	q = q.WithoutFailures(now)
+	if d, isWaiting := findFirst(q.Events, func(d rules.Deployment) bool { return d.EventID == id }); isWaiting && l.OpenWatch != nil {
+		return WatchView{
+			EventID: id, Lane: l.ID, Version: d.Version, Phase: PhaseRollingOut, OpenedAt: d.OccurredAt, Deployment: &d,
+			VersionText: fmt.Sprintf("%s hasn't appeared yet. The watch of %s goes on until it does.", d.Version, l.OpenWatch.Deployment.Version),
+		}, true
+	}
+	ended, hasEnded := findFirst(q.Ended, func(e history.EndedEvent) bool { return e.EventID == id })
+	view := WatchView{
+		EventID: id, Lane: l.ID, Version: ended.Version, Phase: PhaseClosed, OpenedAt: ended.At, ClosedAt: ended.EndedAt,
+		Outcome: OutcomeCancelled, Reason: "It was cancelled, or its job failed, before it appeared.",
+	}
+	if ended.ReplacedBy != "" {
+		view.Outcome, view.Reason = OutcomeSuperseded, ended.ReplacedBy+" has overtaken it before it appeared."
+	}
+	return view, hasEnded
 }

@@ -142,6 +142,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		Image: parseDeployedName(w.Deployment).Image, Build: w.build(), Commit: w.Deployment.Commit, RollbackJob: w.jobRun(at), MayBeRollbackJob: w.mayBeRollbackJob,
 		DidNotServe: outcome != OutcomePassed && w.failsToServe(), FallbackExecutorName: w.decidedFallback(),
 	}
+	line.WasUnconfirmedJob = w.isUnconfirmedJob()
 	line.IsWorse, line.StartedAt = w.isWorse, w.movedStart()
 	if slices.Contains(outcomesThatKeepEarlyPass, outcome) {
 		line.PassedEarlyAt = w.passedEarlyAt()

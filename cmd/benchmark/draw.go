@@ -99,7 +99,7 @@ func measureDrawnWorkers() error {
 	}{
 		{"web services", func(r draw.Release) draw.Release { return r }},
 		{"workers", func(r draw.Release) draw.Release { return r.AsWorker("") }},
-		{"workers with select.route_labels", func(r draw.Release) draw.Release { return r.AsWorker("select.route_labels = ['worker']") }},
+		{"workers, judged only by their sum", func(r draw.Release) draw.Release { return r.AsWorker("select.route_labels = []") }},
 	} {
 		var releases []draw.Release
 		for _, r := range draw.FindUndisturbed(firstSeed.or(publishedSeed), chooseSeedCount(150)) {

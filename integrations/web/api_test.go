@@ -305,7 +305,7 @@ func TestVerdictAndGate(t *testing.T) {
 	}{
 		"asking: hold":                 {"", func(*watcher.WatchView) {}, watcher.PromotionVerdictHold, 403},
 		"baking: hold":                 {"", func(v *watcher.WatchView) { v.Phase = watcher.PhaseBaking }, watcher.PromotionVerdictHold, 403},
-		"passed: promote":              {"", func(v *watcher.WatchView) { v.Phase, v.Outcome = watcher.PhaseClosed, watcher.OutcomePassed }, watcher.PromotionVerdictPromote, 200},
+		"some version passed: hold":    {"", func(v *watcher.WatchView) { v.Phase, v.Outcome = watcher.PhaseClosed, watcher.OutcomePassed }, watcher.PromotionVerdictHold, 403},
 		"another version passed: hold": {"&version=2.5.0", func(v *watcher.WatchView) { v.Phase, v.Outcome = watcher.PhaseClosed, watcher.OutcomePassed }, watcher.PromotionVerdictHold, 403},
 		"this version passed: promote": {"&version=2.4.0", func(v *watcher.WatchView) { v.Phase, v.Outcome = watcher.PhaseClosed, watcher.OutcomePassed }, watcher.PromotionVerdictPromote, 200},
 		"rolling back": {"", func(v *watcher.WatchView) {

@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -32,6 +33,8 @@ type Watch struct {
 	subject                   Subject
 	plan                      *judge.Plan
 	rollout                   rules.Rollout
+	worseCallers              []callers.Finding
+	raisedCounters            []ownsigns.Sign
 	healthyRoundsCountedUntil time.Time // the last instant counted in HealthyRounds
 }
 
@@ -69,8 +72,25 @@ func (w *Watch) FollowAcceptances(accepted map[string]ceiling.List) {
 	w.plan.FollowAcceptances(accepted)
 }
 
-// FollowCallers is that of Plan.
-func (w *Watch) FollowCallers(noted []callers.Finding) { w.plan.FollowCallers(noted) }
+// FollowFindings takes effect with the next Combine.
+func (w *Watch) FollowFindings(worse []callers.Finding, raised []ownsigns.Sign) {
+	w.worseCallers, w.raisedCounters = worse, raised
+}
+
+// claimFindings starts the rule that the watch has gained for them.
+func (w *Watch) claimFindings() {
+	if len(w.worseCallers)+len(w.raisedCounters) == 0 {
+		return
+	}
+	if c := w.subject.Describe(); len(c.Plan.Rules) > len(w.Rules) {
+		added := c.StartSome(func(spec rules.RuleSpec) bool {
+			return !slices.ContainsFunc(w.Rules, func(f *Progress) bool { return f.Name == spec.Name })
+		})
+		w.plan.Rules = append(w.plan.Rules, added.Rules...)
+		w.Rules = append(w.Rules, w.newProgresses(added, c)...)
+	}
+	w.plan.FollowFindings(w.worseCallers, w.raisedCounters)
+}
 
 // FindFirstStart is that of Plan.
 func (w *Watch) FindFirstStart() time.Time { return w.plan.FindFirstStart() }
@@ -78,6 +98,7 @@ func (w *Watch) FindFirstStart() time.Time { return w.plan.FindFirstStart() }
 // Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
 // instants that it has missed. So is a breached stand-in, whose past may yet allow a rollback.
 func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
+	w.claimFindings()
 	w.waitForLateSamples()
 	w.NoRuleDueUntil = w.noRuleDueUntil(now)
 	last, blind, behind, calm := w.Latest(now), false, false, len(w.Rules) > 0

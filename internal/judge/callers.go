@@ -4,13 +4,19 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 )
 
-// FollowCallers tells the rules what the watch has noted of its service's callers.
-func (p *Plan) FollowCallers(noted []callers.Finding) {
+// findingsFollower is the evidence of a rule that has no queries.
+type findingsFollower interface {
+	FollowFindings([]callers.Finding, []ownsigns.Sign)
+}
+
+// FollowFindings tells the rules what the watch has noted of its service's callers and counters.
+func (p *Plan) FollowFindings(worse []callers.Finding, raised []ownsigns.Sign) {
 	for _, r := range p.Rules {
-		if follower, is := As[interface{ FollowCallers([]callers.Finding) }](r); is {
-			follower.FollowCallers(noted)
+		if follower, is := As[findingsFollower](r); is {
+			follower.FollowFindings(worse, raised)
 		}
 	}
 }

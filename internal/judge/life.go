@@ -34,6 +34,21 @@ func (s signs) joinCases(release course.Release) {
 	s.joinProbes()
 }
 
+// shareLeak lets a leak foretell the deaths of instances, from their next step on.
+func (s signs) shareLeak() {
+	for _, finder := range s {
+		leaking, is := finder.rule.judge.(interface{ FindLeak() rules.TimeRange })
+		if !is || finder.rule.Group.Members[0].Baseline != nil {
+			continue
+		}
+		for _, j := range s {
+			if follower, is := j.rule.judge.(interface{ FollowLeak(rules.TimeRange) }); is && !leaking.FindLeak().From.IsZero() {
+				follower.FollowLeak(leaking.FindLeak())
+			}
+		}
+	}
+}
+
 // casesOfInstances includes those that are down too briefly, or are too few, for a claim of their own.
 func (s signs) casesOfInstances(release course.Release) (cases []*guard.Case) {
 	for _, j := range s {

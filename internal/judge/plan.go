@@ -119,6 +119,7 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 		}
 		group.share()
 		if !p.verifiesRollback { // no guard excuses a rollback's target: it has to be healthy, whatever the cause
+			group.excuseIdleSlot(p.release)
 			group.weigh(p.release)
 		} else {
 			group.weighRecovery()

@@ -3,7 +3,9 @@ package judge
 import (
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -18,6 +20,7 @@ type signs []judged
 
 // share lets each rule know what the others saw.
 func (s signs) share() {
+	s.shareLeak()
 	s.doubtFallenCounters()
 	s.keepVerdictsWhileIdle()
 	s.excuseRulesWithoutData()
@@ -48,6 +51,20 @@ func (s signs) has(sign rules.Sign) bool {
 
 // JudgesRequests is true for errors and latency.
 func (r *Rule) JudgesRequests() bool { return rules.RuleSpec{Kind: r.Kind}.JudgesRequests() }
+
+// excuseIdleSlot withdraws what only smoke tests show. A scrape may lag behind the event of the switch.
+func (s signs) excuseIdleSlot(release course.Release) {
+	for _, j := range s {
+		g := j.rule.Group
+		if j.Verdict != rules.VerdictBreached || !j.rule.JudgesRequests() || g == nil || !g.turnover.IsIdleSlot() {
+			continue
+		}
+		if release.Rollout.Stage == "" && !release.Rollout.HasEndedBy(j.EvaluatedInstant.Add(-picture.LongestScrape)) {
+			j.Verdict, j.Sign = rules.VerdictInconclusive, rules.SignDoubt
+			j.Reason += " Its slot has no users yet."
+		}
+	}
+}
 
 // doubtFallenCounters is needed because a counter that falls counts with its whole value, which is only right after a restart.
 func (s signs) doubtFallenCounters() {

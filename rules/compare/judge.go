@@ -18,8 +18,7 @@ type judge struct {
 	shift     *shiftTest // nil: the events have no durations
 	fleet     *fleet     // nil: starts aren't followed
 	splits    []*routes.Split
-	tasks     *routes.Split // nil: the rule has no task label, or its series lack it
-	loneProbe string        // see guard.Demand
+	loneProbe string // see guard.Demand
 	loneLabel string
 	callers   unattributed
 	rollout   rules.Rollout
@@ -92,7 +91,7 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	if isNew {
 		e.followStarts(step)
 		e.followPace(step)
-		for _, s := range e.allSplits() {
+		for _, s := range e.splits {
 			s.Read(step)
 		}
 	}
@@ -107,7 +106,6 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	result.Reason += e.describeStarts()
 	e.holdToMax(&result)
 	e.addRoutes(&result)
-	e.addTasks(&result)
 	if !e.isMaxSoleTrigger() || e.callers.recent.BadShare() > e.atPlanCutoff.max.Share {
 		e.callers.addTo(e.Config, &result)
 	}

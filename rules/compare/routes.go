@@ -38,17 +38,16 @@ func (e *judge) learnRoutes(past *picture.Past) {
 	config := e.routesConfig(e.deployedAt())
 	config.Controls = kindsOf(e.controls)
 	e.splits = routes.NewSplits(config, past, cutoffs)
-	e.tasks = routes.NewTaskSplit(config, past, cutoffs)
-	if all := e.allSplits(); len(all) > 0 {
+	if len(e.splits) > 0 {
 		for _, t := range e.tests() {
-			t.mix = all[0].NewMix()
+			t.mix = e.splits[0].NewMix()
 		}
 	}
 }
 
 func (e *judge) addToRoutes(at time.Time) {
 	main := e.atPlanCutoff
-	if len(e.allSplits()) == 0 || !main.lastStatus.IsCounted {
+	if len(e.splits) == 0 || !main.lastStatus.IsCounted {
 		return
 	}
 	unknown := eprocess.WarmUp{Duration: time.Duration(main.Settings.WarmUpDuration)}
@@ -56,7 +55,7 @@ func (e *judge) addToRoutes(at time.Time) {
 		At: at, Judge: main.judge.Config(), Counts: main.lastCounts,
 		Tolerance: main.toleranceOfLastStep(), LeastTolerance: unknown.ToleranceAt(main.warmUpAge() - main.stepDuration()),
 	}
-	for _, s := range e.allSplits() {
+	for _, s := range e.splits {
 		s.Count(step)
 	}
 }

@@ -38,19 +38,44 @@ func (e *evidence) findRaisedLevel(rows []eprocess.Counts, day eprocess.Baseline
 	if all := eprocess.Sum(parts); all.BadShare() <= maxLevelDrift*level.BadShare() {
 		level = all
 	}
-	ordinary := level.Total * rules.DefaultRegressionMargin.AddTo(day.UsualShare)
-	isRaised := level.Bad > ordinary+levelDeviations*math.Sqrt(day.Dispersion*level.Bad)
 	isGrave := e.measure() == picture.Errors && level.BadShare()-day.UsualShare >= guard.GraveShare
-	goesOn := maxLevelDrift*e.history.lastMinutes.BadShare() >= level.BadShare()
-	if !isRaised || !goesOn || isGrave {
+	if !e.isStillRaised(level, day) || isGrave {
 		return eprocess.Counts{}
 	}
 	return level
 }
 
+func (e *evidence) isStillRaised(level eprocess.Counts, day eprocess.Baseline) bool {
+	ordinary := level.Total * rules.DefaultRegressionMargin.AddTo(day.UsualShare)
+	isRaised := level.Bad > ordinary+levelDeviations*math.Sqrt(day.Dispersion*level.Bad)
+	return isRaised && maxLevelDrift*e.history.lastMinutes.BadShare() >= level.BadShare()
+}
+
+// learnNoiseOfOlderProblem is for errors that go on, and that the day already allows. The step to them has inflated its noise,
+// which would excuse any rise on top. So the noise is that of the time since.
+func (e *evidence) learnNoiseOfOlderProblem(rows []eprocess.Counts, b *eprocess.Baseline) {
+	size := max(1, int(levelPart/e.history.rowDuration()))
+	last := eprocess.Sum(lastItems(rows, size))
+	if e.measure() != picture.Errors || !e.testsForHigherBadShare() || !e.isStillRaised(last, *b) || b.NullShare < last.BadShare() {
+		return
+	}
+	since := max(0, len(rows)-size)
+	for since > 0 && maxLevelDrift*eprocess.Sum(rows[max(0, since-2):since]).BadShare() >= last.BadShare() {
+		since--
+	}
+	wasAsBad := func(part eprocess.Counts) bool {
+		return part.IsKnown() && maxLevelDrift*part.BadShare() >= last.BadShare()
+	}
+	level, isKnown := eprocess.EstimateBaseline(rows[min(since+1, len(rows)):], e.history.baselineOptions())
+	if isKnown && !slices.ContainsFunc(eprocess.SumInGroups(rows[:since], size), wasAsBad) {
+		b.NullShare, b.Dispersion, b.LogDriftStdDev = min(b.NullShare, level.NullShare), min(b.Dispersion, level.Dispersion), min(b.LogDriftStdDev, level.LogDriftStdDev)
+	}
+}
+
 // followRaisedLevel gives such a level the margin and the drift of the day's.
 func (e *evidence) followRaisedLevel(rows []eprocess.Counts, b *eprocess.Baseline) {
 	level := e.findRaisedLevel(rows, *b)
+	e.learnNoiseOfOlderProblem(rows, b)
 	if !guard.RaisedLevel.Applies(level.Total > 0) {
 		return
 	}

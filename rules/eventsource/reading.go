@@ -14,6 +14,8 @@ type Reading struct {
 	Detect string `toml:"detect"`
 	// Started is an expression that is true if a status which is otherwise ignored says that the deployment has begun.
 	Started string `toml:"started"`
+	// IsForge says that the tool reports any job which names an environment.
+	IsForge bool `toml:"forge"`
 	// NamesMustMatchSubject refuses an event on the native subject of another service or
 	// environment. Otherwise the subject's names replace the tool's.
 	NamesMustMatchSubject bool `toml:"names_must_match_subject"`

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/adoption"
@@ -139,6 +140,9 @@ func buildRuleOfReferenceService(settings rules.RuleSettings, service rules.Refe
 
 // buildRuleIgnoringReferences builds a rule without reference services.
 func buildRuleIgnoringReferences(settings rules.RuleSettings) (rules.Rule, error) {
+	if settings.Kind == ownsigns.Kind {
+		return callers.NewRuleOfCounters(), nil
+	}
 	options, err := decodeRuleOptionsJSON(settings.RuleSpec)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package threshold
 
 import (
+	"math"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -120,6 +121,7 @@ type limitCheckBeforeDeployment struct {
 	wasMeasured, hasFailed bool   // hasFailed: Prometheus gave no usable answer at some instant
 	// worstAboveMax and worstBelowMin are the values of breaches; nil: there was none.
 	worstAboveMax, worstBelowMin *float64
+	first, last, lowest, highest float64
 }
 
 func (p *limitCheckBeforeDeployment) add(e rules.Evaluation, limits Limits) {
@@ -127,8 +129,11 @@ func (p *limitCheckBeforeDeployment) add(e rules.Evaluation, limits Limits) {
 	if e.MeasuredValue == nil || e.MaxPower < rules.PowerAuto { // a missing count that was taken for zero proves nothing
 		return
 	}
-	p.wasMeasured = true
 	value := *e.MeasuredValue
+	if !p.wasMeasured {
+		p.wasMeasured, p.first, p.lowest, p.highest = true, value, value, value
+	}
+	p.last, p.lowest, p.highest = value, min(p.lowest, value), max(p.highest, value)
 	switch {
 	case e.Verdict != rules.VerdictBreached && e.Sign != rules.SignDoubt: // a doubt doesn't show that the limit was kept
 	case limits.isAboveMax(value) && (p.worstAboveMax == nil || value > *p.worstAboveMax):
@@ -152,8 +157,9 @@ func (e *evidence) considerPast(evaluation *rules.Evaluation) {
 	switch {
 	case before != nil:
 		evaluation.Reason += " " + e.past.describeBreachBeforeDeployment(*before, e.Limits.Unit)
-		if !e.isClearlyWorseThan(*before, *evaluation) {
-			cause = rules.CauseAffectsAllVersions
+		cause = e.blameBesideOlderBreach(*before, *evaluation)
+		if e.Limits.isAboveMax(*before) && evaluation.Verdict == rules.VerdictBreached {
+			evaluation.Attribution.OlderProblem = *before
 		}
 	case e.past.wasMeasured:
 		cause = rules.CauseThisDeployment
@@ -175,23 +181,31 @@ func (p *limitCheckBeforeDeployment) describeBreachBeforeDeployment(value float6
 	return p.version + " broke it as well, before the deployment: " + quantity.Format(value, unit) + "."
 }
 
-// clearlyWorseFactor is how many times as bad as the version before a new one must be, beyond chance, to be rolled back to it
-// although both break the limit.
-const clearlyWorseFactor = 2
-
-func (e *evidence) isClearlyWorseThan(before float64, now rules.Evaluation) bool {
-	value, isAbove := *now.MeasuredValue, e.Limits.isAboveMax(*now.MeasuredValue)
+// blameBesideOlderBreach ranks the version against the worst of the time before. A value that isn't counted varies as much as it did then.
+func (e *evidence) blameBesideOlderBreach(worst float64, now rules.Evaluation) rules.BreachCause {
+	isAbove := e.Limits.isAboveMax(*now.MeasuredValue)
+	badness := func(value float64) float64 {
+		switch {
+		case isAbove:
+			return value
+		case e.Limits.Unit == quantity.UnitRatio: // 90% instead of 99% is ten times as bad
+			return 1 - value
+		}
+		return 1 / max(value, math.SmallestNonzeroFloat32)
+	}
+	value, before := badness(*now.MeasuredValue), badness(worst)
+	least := value - (before - min(badness(e.past.lowest), badness(e.past.highest)))
 	if e.MeasureKind == MeasureBadRatio || e.MeasureKind == MeasureGoodRatio {
 		low, high := counting.WilsonInterval(int(now.BadEvents+now.GoodEvents), int(now.TotalEvents))
-		if value = high; isAbove {
-			value = low
-		}
+		least = min(badness(low), badness(high))
+		value = least
 	}
+	margin := rules.DefaultRegressionMargin
 	switch {
-	case isAbove:
-		return before > 0 && value >= clearlyWorseFactor*before
-	case e.Limits.Unit == quantity.UnitRatio: // 90% instead of 99% is ten times as bad
-		return 1-value >= clearlyWorseFactor*(1-before)
+	case before <= 0 || worst <= 0 && !isAbove && e.Limits.Unit != quantity.UnitRatio, value <= margin.AddTo(before), least <= before:
+		return rules.CauseAffectsAllVersions
+	case badness(e.past.last) > margin.AddTo(badness(e.past.first)): // it was growing
+		return rules.CauseUnknown
 	}
-	return before > 0 && clearlyWorseFactor*value <= before
+	return ""
 }

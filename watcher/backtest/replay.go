@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/undo"
@@ -60,11 +59,6 @@ type replayer struct {
 func (r *replayer) simulate(ctx context.Context, deployments []Deployment) error {
 	c := r.Simulation
 	c.Start, c.RollbackEndsAt = deployments[0].Event.OccurredAt, r.rollbackEndsAt
-	c.Plans = slices.Clone(c.Plans)
-	for i := range c.Plans {
-		c.Plans[i].OwnSigns = "" // no grade depends on them
-		c.Plans[i].IgnoresCallers = !slices.ContainsFunc(c.Plans[i].Rules, func(s rules.RuleSpec) bool { return s.Kind == callers.Kind })
-	}
 	// After the end of ctx every query fails, which says nothing about the deployment.
 	c.OnEntry = func(entries []watcher.Entry) {
 		if ctx.Err() == nil {

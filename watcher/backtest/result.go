@@ -102,14 +102,15 @@ func blamesDeployment(e rules.Evaluation) bool {
 }
 
 func (r *Result) recordEvaluations(plan rules.Plan, evaluations []rules.Evaluation) {
-	for i, e := range evaluations {
+	for _, e := range evaluations {
 		if e.Sign == rules.SignNotJudged {
 			delete(r.rules, e.RuleName)
 			continue
 		}
 		c := r.rules[e.RuleName]
 		if c == nil {
-			c = &ruleCoverage{isShadow: plan.Rules[i].EnforcementMode == rules.ModeShadow}
+			spec, _ := plan.FindRule(e.RuleName)
+			c = &ruleCoverage{isShadow: spec.EnforcementMode == rules.ModeShadow}
 			r.rules[e.RuleName] = c
 		}
 		c.latest = rules.Evaluation{Verdict: e.Verdict, Reason: e.Reason}
@@ -184,9 +185,9 @@ func (r *Result) recordRuling(e watcher.Entry) {
 
 func (r *Result) recordBlamingRule(ruling *authority.Ruling) {
 	for _, e := range ruling.Evaluations {
-		i := slices.IndexFunc(r.plan.Rules, func(s rules.RuleSpec) bool { return s.Name == e.RuleName })
-		if i >= 0 && e.RuleName == ruling.DecidingRuleName {
-			r.blamingRule, r.blamingEvaluation = r.plan.Rules[i], e
+		if e.RuleName == ruling.DecidingRuleName {
+			r.blamingRule, _ = r.plan.FindRule(e.RuleName)
+			r.blamingRule.Name, r.blamingEvaluation = e.RuleName, e // the watch may have gained it
 		}
 	}
 }

@@ -108,3 +108,21 @@ func splitFirstEventPerLane(events []announcement) (now, later []announcement) {
 	}
 	return now, later
 }
+
+// withSharedSeries names another environment that has a version of the service, if the plan can't tell them apart. The event may be nil.
+func (o *Owner) withSharedSeries(event *watcher.DeploymentEventWithPlan) *watcher.DeploymentEventWithPlan {
+	if event == nil || event.Plan == nil {
+		return event
+	}
+	own := event.Deployment.LaneID()
+	for _, other := range o.lanes.Environments.Lanes(own) {
+		isCovered := other.ID.Service == own.Service && other.ID.Environment != own.Environment && event.Plan.CoversEnvironment(other.ID.Environment)
+		hasSameServer := o.lanes.Own(other.ID) != nil // another partition may have its own Prometheus
+		if isCovered && hasSameServer && other.Ledger.LastKnownLiveVersion() != "" && event.Plan.MixesEnvironments() {
+			shared := *event
+			shared.Deployment.SharesSeriesWith = other.ID.Environment
+			return &shared
+		}
+	}
+	return event
+}

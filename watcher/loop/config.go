@@ -19,7 +19,9 @@ type Config struct {
 	Journal        Journal
 	Sampler        Sampler
 	RollbackRunner RollbackRunner
-	BuildRules     func(rules.Plan) ([]rules.Rule, error)
+	// AssumesLiveVersion says that it only repeats what should be live.
+	AssumesLiveVersion bool
+	BuildRules         func(rules.Plan) ([]rules.Rule, error)
 	// Partition is written into every entry; empty: this replica owns all lanes.
 	Partition string
 	// PartitionOfLane returns who owns a lane, or "" if no partition claims it. It is required with Partition.

@@ -121,6 +121,8 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 	in.IsJournalBusy, in.SkipsRepeatedVerdicts = room < 1, room < entriesReservedForNewVerdicts
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	in.Release = o.releases.Describe(h.Lane, in)
+	in.DeploymentEvent = o.withSharedSeries(in.DeploymentEvent)
+	in.IsLiveVersionAssumed = o.AssumesLiveVersion
 	var reach release.Reach
 	if in.Release != nil {
 		reach = in.Release.Reach

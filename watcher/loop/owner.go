@@ -56,6 +56,7 @@ type Owner struct {
 
 	states             lanes.Slots[*laneState] // by value, each importer would compile a wrapper for every method of Lane
 	changeCount        atomic.Uint64
+	liveQuestions      atomic.Int32 // under way
 	statusEntryLimiter *rate.Limiter
 	journalProblems    atomic.Pointer[[]JournalProblem] // as of the last tick
 	lastDamagedCharge  watcher.Entry                    // zero: the journal had none when it was loaded

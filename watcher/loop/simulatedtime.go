@@ -44,7 +44,9 @@ func (s *Simulation) Lane(id rules.LaneID) watcher.Lane {
 
 // SetLedger gives a lane without entries a past.
 func (s *Simulation) SetLedger(id rules.LaneID, l watcher.Ledger) {
-	s.owner.getOrCreateLaneState(id).Lane = &watcher.Lane{ID: id, Ledger: l}
+	h := s.owner.getOrCreateLaneState(id)
+	h.Lane = &watcher.Lane{ID: id, Ledger: l}
+	s.owner.lanes.Environments.Put(h.Lane, true)
 }
 
 // Evaluations returns the latest evaluations of the lane's open watch. The journal only has some of them.

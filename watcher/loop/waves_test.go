@@ -23,6 +23,7 @@ type wavesHarness struct{ partitionHarness }
 func runWavesTest(t *testing.T, play func(*wavesHarness)) {
 	plan := watchertest.NewPlan(func(p *rules.Plan) {
 		p.BakeDuration, p.MinBakeDuration = watchertest.Minutes(5), watchertest.Minutes(5)
+		p.SeriesSelection.LabelMatchers = map[string]string{"region": "$environment"}
 		p.Ready = &rules.ReadySpec{BlockingConditions: []rules.ReadyCondition{"elsewhere", "waves"}, Waves: threeWaves, SoakDuration: watchertest.Minutes(3)}
 	})
 	s := &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: plan, modifyConfigOfEveryReplica: func(c *loop.Config) {

@@ -59,7 +59,7 @@ func outcomeNeedsNoAttention(e messageContext) bool {
 		return e.watchBefore != nil && e.watchBefore.VerificationEntry != nil && e.watchBefore.VerificationEntry.ServiceRecovered
 	case watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown, watcher.OutcomeBreachedButLeftLive, watcher.OutcomeUndecided:
 	}
-	return false
+	return e.EndsUnconfirmedJob()
 }
 
 // findSupersededWatch returns the watch that the `opened` entry ended, if that also settles what was open

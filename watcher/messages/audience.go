@@ -135,6 +135,8 @@ func textForStakeholders(m actions.Message, e watcher.Entry) (stakeholderTitleAn
 		return text([]string{"We are checking whether it helped."}, "a countermeasure has run")
 	case e.Kind == watcher.EntryRollbackEnded:
 		return text([]string{"We are checking that the problem is gone."}, "%s is back on version %s", m.Environment, m.Target)
+	case e.HasOlderProblem:
+		return text([]string{live}, "the new problem is solved, and an older one remains")
 	case e.Kind == watcher.EntryRollbackVerification && e.ServiceRecovered:
 		return text([]string{live}, "the problem is solved")
 	case e.Kind == watcher.EntryRollbackVerification && (e.Recovery != "" || hasBreach(e.Evaluations)):

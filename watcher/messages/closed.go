@@ -28,6 +28,9 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 	if e.Text != "" {
 		m.Lines = []string{e.Text}
 	}
+	if e.EndsUnconfirmedJob() {
+		return chatAudienceOnly
+	}
 	switch e.Outcome {
 	case watcher.OutcomePassed:
 		if ended := endedWatch(e.Entry); ended.Record.PassedOnlyInShadow() {

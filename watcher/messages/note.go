@@ -22,7 +22,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	if e.NoteTopic == watcher.NoteTopicReleaseEnded {
 		return renderReleaseEnd(m, e)
 	}
-	if len(e.OwnSigns) > 0 && e.watchAfter != nil {
+	if len(e.OwnSigns) > 0 && e.Text != "" && e.watchAfter != nil {
 		return renderOwnSigns(m, e)
 	}
 	row := topic.Of(e.NoteTopic)

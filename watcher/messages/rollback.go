@@ -121,6 +121,9 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		if isHealthyPart(e.watchAfter) {
 			m.Title = state + " is healthy on " + m.Target
 		}
+		if e.HasOlderProblem {
+			m.Level, m.Title = actions.LevelWarning, state+": the rollback has worked, and an older problem remains"
+		}
 		if e.IsCleared {
 			m.Lines = append(m.Lines, explainResult(m, e)...)
 		}

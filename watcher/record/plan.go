@@ -60,7 +60,7 @@ func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
 	spec.EnforcementMode, spec.Severity, spec.OnNoData, spec.ReferenceServices, spec.LoadTestSummary = 0, 0, 0, nil, nil
 	spec.Origin, spec.IsRaised = "", false
 	spec.IsLimitOverWindow = false
-	spec.TaskLabel, spec.ForeignPlaceholder = "", ""
+	spec.ForeignPlaceholder = ""
 	spec.JudgesRoutes, spec.WarmUpSource = false, ""
 	text, err := json.Marshal(spec.WithoutFormerFields())
 	if err != nil {

@@ -91,12 +91,13 @@ func (s *Simulation) startLoop(ctx context.Context) (err error) {
 	if c.StartControl != nil {
 		runner = pretendStarter{start: c.StartControl}
 	}
-	if platform, isPlatform := c.Sampler.(loop.RollbackRunner); isPlatform {
+	platform, isPlatform := c.Sampler.(loop.RollbackRunner)
+	if isPlatform {
 		runner = platform
 	}
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,
-		RollbackRunner: runner, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater, FollowsUp: c.FollowsUp,
+		RollbackRunner: runner, AssumesLiveVersion: !isPlatform, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater, FollowsUp: c.FollowsUp,
 		PlansInEnvironment: func(environment string) []rules.Plan {
 			return slices.DeleteFunc(slices.Clone(c.Plans), func(p rules.Plan) bool { return !p.CoversEnvironment(environment) })
 		},

@@ -19,7 +19,7 @@ import (
 // undescriptiveFields say which deployment it is or how to treat it, or Bakewatch sets them itself.
 var undescriptiveFields = strings.Fields(`EventID Service Environment Version Step Strategy StageName Slot FeatureFlag Cohort PreviousVersion
 	OccurredAt IsReversible ShouldWatchAgain Labels FailureStatus StoppedReason MovesTo Revision PreviousRevision WasPreviousHealthy
-	IsAdjustment Image FloatingVersions Differences RollbackDoubt Evidence EventSource Repairs ProvenSender UnknownFieldsByName`)
+	IsAdjustment IsJob SharesSeriesWith Image FloatingVersions Differences RollbackDoubt Evidence EventSource Repairs ProvenSender UnknownFieldsByName`)
 
 // readFromReport returns what the report keeps of an event, after a later one that adds nothing. Both use the same JSON keys.
 func readFromReport(t *testing.T, d rules.Deployment) (kept rules.Deployment) {

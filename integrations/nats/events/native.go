@@ -42,6 +42,9 @@ func parseNativeEvent(f fieldReader, names textConstraint) (rules.Deployment, er
 	if retry := f.readBool("retry"); retry != nil {
 		d.ShouldWatchAgain = *retry
 	}
+	if isJob := f.readBool("only_a_job"); isJob != nil {
+		d.IsJob = *isJob
+	}
 	d.Commit = f.readText("commit", shortLineConstraint)
 	d.Artifact = f.readText("artifact", longLineConstraint)
 	d.Labels = f.readStringMap("labels", maxLabels, mediumLineConstraint)

@@ -78,6 +78,7 @@ func (t *translation) readDeployment() (rules.Deployment, error) {
 	if failure != "" && t.fields["version"] == nil {
 		return d, newNothingToWatchError("the status is %s, and the event names no version", quoteValue(failure))
 	}
+	d.IsJob = d.IsJob || t.reading.IsForge && t.source.When == ""
 	d.FailureStatus = cmp.Or(sanitizeAndTruncateText(failure, 60), d.FailureStatus)
 	return d, err
 }

@@ -32,7 +32,8 @@ func TestWatchPageAndReportFollowAControl(t *testing.T) {
 
 	l.apply(l.newVote("ana", authority.ChoiceRollBack))
 	l.endRollback(actions.ResultDone)
-	l.deploy("3.0.0")
+	l.wait(11 * time.Minute)
+	l.measure(rules.VerdictHealthy, 0)
 	l.expectTextsInOrder(t, path, "was rolled back", ": as bad.", "control 2.3.9: as bad")
 	l.expectTextsInOrder(t, strings.Replace(path, "watches", "releases", 1), "start one instance of 2.3.9 as a control", answer)
 }

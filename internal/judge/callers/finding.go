@@ -15,7 +15,7 @@ import (
 // Topic is that of the note.
 const Topic = "callers"
 
-// Kind is the rule that the plan gets with callers = "ask".
+// Kind is that of the rule which claims the findings.
 const Kind = "callers"
 
 // maxNamed callers fit into a message.
@@ -29,18 +29,12 @@ type Finding struct {
 	// Figures is a clause about the caller, and Own a sentence about the released service in the same minutes.
 	Figures string `json:"figures"`
 	Own     string `json:"own,omitempty"`
+	// IsOwnToo says that the released service has that trouble itself, so that its own rules see it.
+	IsOwnToo bool `json:"own_too,omitempty"`
 	// Outage and OtherRelease are sentences about what else may be the cause. At most one is set.
 	Outage       string    `json:"outage,omitempty"`
 	OtherRelease string    `json:"other_release,omitempty"`
 	EndedAt      time.Time `json:"ended_at,omitzero"`
-}
-
-// Report is what a look has found for a watch.
-type Report struct {
-	WatchSeq uint64
-	Findings []Finding
-	// Told are the callers of which another watch has told the same people.
-	Told []string
 }
 
 // Measure is picture.Errors or picture.MeanDuration.
@@ -73,7 +67,8 @@ func (r *Release) Weigh(rise guard.Neighbor, around Surroundings, at time.Time) 
 		f.OtherRelease = other.Deployment
 	}
 	if around.Own != nil {
-		f.Own = describeOwn(around.Own)
+		level, usual := around.Own.Ends()
+		f.Own, f.IsOwnToo = describeOwn(around.Own), level.Mean()-usual >= course.Alike*(rise.Level.Mean()-rise.Usual)
 	}
 	return f, other.Dependency == "" || other.Outage != ""
 }
@@ -87,11 +82,14 @@ func describeOwn(t *course.Track) string {
 	return "In " + t.Service + " itself, " + own.DescribeRise() + "."
 }
 
-// IsSameNews reports whether two watches have found one thing.
-func (f Finding) IsSameNews(other Finding) bool {
-	const likeOnset = 4 * time.Minute
-	isOneOutage := f.Outage != "" && other.Outage != ""
-	return f.Since.Sub(other.Since).Abs() <= likeOnset && (f.Caller == other.Caller || isOneOutage)
+// IsSameAs reports whether the other finding adds nothing.
+func (f Finding) IsSameAs(other Finding) bool {
+	return f.Caller == other.Caller && f.EndedAt.Equal(other.EndedAt)
+}
+
+// ListOpen returns those that go on, and that no shared outage explains.
+func ListOpen(all []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return !f.EndedAt.IsZero() || f.Outage != "" })
 }
 
 // Describe returns sentences, of which the first stands alone. It is empty without findings.

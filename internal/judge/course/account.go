@@ -137,6 +137,9 @@ const (
 // Before is the service in the last minutes before the deployment.
 type Before struct {
 	Level picture.Level
+	// Steady is its last minutes as a whole. WasGrowing says that they had clearly more than those before them.
+	Steady     picture.Level
+	WasGrowing bool
 	// OfTarget is the same before the first release of the Incident.
 	OfTarget picture.Level
 	// IsBadByRule is the word of a rule that has looked by itself, and IsUnreadable says that it couldn't.

@@ -28,8 +28,9 @@ const (
 	Better
 )
 
-func rankOf(version, target picture.Level) Rank {
-	isClear, isFar := isClearlyAbove(version, target), version.Mean() > rules.DefaultRegressionMargin.AddTo(target.Mean())
+// RankOf is the one comparison of a version with what a rollback would bring back.
+func RankOf(m picture.Measure, version, target picture.Level) Rank {
+	isClear, isFar := isClearlyAbove(m, version, target), version.Mean() > rules.DefaultRegressionMargin.AddTo(target.Mean())
 	switch {
 	case target.Count == 0, isClear && isFar:
 		return Worse
@@ -37,15 +38,19 @@ func rankOf(version, target picture.Level) Rank {
 		return LittleWorse
 	case isFar:
 		return MayBeWorse
-	case isClearlyAbove(target, version):
+	case isClearlyAbove(m, target, version):
 		return Better
 	}
 	return Even
 }
 
-func isClearlyAbove(a, b picture.Level) bool {
+func isClearlyAbove(m picture.Measure, a, b picture.Level) bool {
 	both := a.Plus(b).Mean()
-	chance := rankDeviations * math.Sqrt(both*(1-both)*(1/max(1, a.Count)+1/max(1, b.Count)))
+	variance := both * (1 - both)
+	if m == picture.MeanDuration { // durations vary by about their mean
+		variance = both * both
+	}
+	chance := rankDeviations * math.Sqrt(variance*(1/max(1, a.Count)+1/max(1, b.Count)))
 	return a.Mean() > max(b.Mean()+chance, leastRise*b.Mean())
 }
 
@@ -53,10 +58,10 @@ func isClearlyAbove(a, b picture.Level) bool {
 func (b *Book) compareWithTarget(c *Account, by measure, routeName string) {
 	at := &c.AtMax
 	at.Target = b.findTarget(c, by, ofVersion, ofOld)
-	at.Rank = rankOf(cmp.Or(at.SinceWarmUp, at.Now.Estimate), at.Target)
+	at.Rank = RankOf(picture.Errors, cmp.Or(at.SinceWarmUp, at.Now.Estimate), at.Target)
 	window := b.periods.last(min(at.Window, at.Now.Span))
 	addProof := func(version, target picture.Level) {
-		if rank := rankOf(version, target); target.Count > 0 && rank < MayBeWorse && version.Mean() > at.Share {
+		if rank := RankOf(picture.Errors, version, target); target.Count > 0 && rank < MayBeWorse && version.Mean() > at.Share {
 			at.Rank = min(at.Rank, rank)
 		}
 	}
@@ -90,7 +95,7 @@ func (b *Book) findTarget(c *Account, by measure, of, old place) picture.Level {
 		return cmp.Or(cmp.Compare(a.Mean(), b.Mean()), cmp.Compare(a.Count, b.Count))
 	})
 	for _, later := range []picture.Level{minutes, last, beside} {
-		if later.Count > 0 && isClearlyAbove(target, later) {
+		if later.Count > 0 && isClearlyAbove(picture.Errors, target, later) {
 			target = later
 		}
 	}

@@ -61,6 +61,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	c.Course.IsClear = isClear
 	c.Start = v.describeStart(c)
 	c.Before.Level, c.Before.Outage = v.findBefore(c.Scale()), v.describeOutage()
+	c.Before.Steady, c.Before.WasGrowing = v.findTrendBefore()
 	if c.Incident.IsOpen() {
 		c.Before.OfTarget = v.measure(v.claimed(&b.past.beforeIncident))
 	}
@@ -224,6 +225,14 @@ func (v *view) findBefore(scale Scale) picture.Level {
 		return episodes[0]
 	}
 	return cmp.Or(stretches...)
+}
+
+// findTrendBefore returns the later half of the last minutes without the version, and whether it had more than the earlier one.
+func (v *view) findTrendBefore() (late picture.Level, wasGrowing bool) {
+	all := v.listPeriodsBefore()
+	late, both := v.measure(all.last(all.span()/2).sum(v.claimed)), v.measure(all.sum(v.claimed))
+	early := picture.Level{Sum: both.Sum - late.Sum, Count: both.Count - late.Count}
+	return late, early.Count <= 0 || RankOf(v.kind, late, early) < Even
 }
 
 // listPeriodsBefore returns those that were surely without the version.

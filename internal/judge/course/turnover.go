@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 const (
@@ -30,14 +31,20 @@ type Turnover struct {
 	FirstAt, At time.Time
 	// HasStartTimes says that a restart in place can't be missed.
 	HasStartTimes bool
+	// EmptySince is set while no instance is up.
+	EmptySince time.Time
+	// HasLabelChanged says that the last week has had more than one.
+	HasLabelChanged bool
 
 	interval  time.Duration
 	isOfProxy bool
-	// emptySince is set while no instance is up.
-	emptySince time.Time
-	members    map[string]*member // by name
-	own        Presence
-	labels     map[string]*Presence
+	strategy  rules.DeploymentStrategy
+	// leadsSince is when the version got most of the requests; zero: others have them.
+	leadsSince      time.Time
+	failedWhileIdle float64
+	members         map[string]*member // by name
+	own             Presence
+	labels          map[string]*Presence
 }
 
 // Change is when something new came. It is zero for what was there from the first step.
@@ -66,22 +73,28 @@ type member struct {
 	// idleSince is set while it gets next to no requests. missed counts those that the others have got since.
 	idleSince time.Time
 	missed    float64
+	// switchedAt is when it last got users after a time on standby.
+	switchedAt time.Time
 }
 
 // NewTurnover returns one that has seen nothing.
 func NewTurnover(c Config) *Turnover {
 	d := c.Deployment
 	return &Turnover{
-		CountsFrom: d.OccurredAt, Version: d.Version, interval: c.Interval, isOfProxy: c.IsOfProxy,
+		CountsFrom: d.OccurredAt, Version: d.Version, interval: c.Interval, isOfProxy: c.IsOfProxy, strategy: d.Strategy,
 		members: map[string]*member{}, labels: map[string]*Presence{},
 	}
 }
 
-// Learn takes the last half hour.
+// Learn takes the last half hour, and the labels of the week.
 func (t *Turnover) Learn(past *picture.Past) {
 	t.LabelsTell = past.Fleet.LabelsTellVersion
 	for _, step := range past.Recent {
 		t.Add(step)
+	}
+	t.HasLabelChanged = len(past.Fleet.Labels) > 1
+	if since := findTakeover(past); t.own.wasThere && t.own.SeenAt.IsZero() {
+		t.own.Change = Change{BeganAt: since, SeenAt: since}
 	}
 }
 
@@ -92,16 +105,16 @@ func (t *Turnover) Add(step *picture.Step) {
 		return
 	}
 	now := Change{BeganAt: step.At.Add(-t.interval), SeenAt: step.At.Add(-t.interval)}
-	if !t.emptySince.IsZero() && now.SeenAt.Sub(t.emptySince) <= picture.MaxUnmarkedDowntime {
-		now.BeganAt = t.emptySince
+	if !t.EmptySince.IsZero() && now.SeenAt.Sub(t.EmptySince) <= picture.MaxUnmarkedDowntime {
+		now.BeganAt = t.EmptySince
 	}
 	if t.FirstAt.IsZero() {
 		now = Change{}
 	}
 	if slices.ContainsFunc(f.Instances, func(i picture.Instance) bool { return !i.IsDown }) {
-		t.emptySince = time.Time{}
+		t.EmptySince = time.Time{}
 	} else {
-		t.emptySince = cmp.Or(t.emptySince, now.SeenAt)
+		t.EmptySince = cmp.Or(t.EmptySince, now.SeenAt)
 	}
 	if len(f.Instances)+len(f.Shares) == 0 {
 		return
@@ -112,6 +125,7 @@ func (t *Turnover) Add(step *picture.Step) {
 	}
 	t.addLoads(f, now)
 	t.addLabels(f, now)
+	t.addLead(step, now)
 	maps.DeleteFunc(t.members, func(_ string, m *member) bool { return t.At.Sub(m.seenAt) > departedMemory })
 }
 
@@ -153,6 +167,9 @@ func (t *Turnover) addLoads(f *picture.Fleet, now Change) {
 			m.servedAt = t.At
 		}
 		if loads[name] > standbyShare*busiest {
+			if t.isOnStandby(m) {
+				m.switchedAt = now.SeenAt
+			}
 			m.idleSince, m.missed = time.Time{}, 0
 		} else {
 			m.idleSince, m.missed = cmp.Or(m.idleSince, now.SeenAt), m.missed+all

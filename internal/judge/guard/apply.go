@@ -10,7 +10,9 @@ import (
 
 // ApplyTo limits a breach, and gives it its cause and its reasoning. It may be called again once more is known of the case.
 func (r Result) ApplyTo(e *rules.Evaluation) {
+	older := e.Attribution.OlderProblem // a static threshold has looked by itself
 	e.Attribution = r.attribute()
+	e.Attribution.OlderProblem = cmp.Or(older, r.of.findOlderProblem())
 	if r.of.IsOfImage && e.MaxPowerReason != "" { // the findings may be older than the version
 		e.Attribution.Reasons = nil
 	}

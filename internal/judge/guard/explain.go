@@ -41,7 +41,7 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	if ofVersion != nil && blame.Cause != rules.CauseAffectsAllVersions { // milder doubts would contradict that
 		blame.Reasons = ofVersion
 	}
-	isOnlyByTiming := !r.of.CameWithVersion() && !r.of.AreOldFine()
+	isOnlyByTiming := (!r.of.CameWithVersion() || r.of.Loss.IsOnlyMissing) && !r.of.AreOldFine()
 	isDoubtedByRule := e.MaxPowerReason != "" && e.AutoRollbackExpectedAt.IsZero() && !r.of.AreOldFine()
 	isInDoubt := isDoubtedByRule || r.of.doOldSuffer() || ofVersion != nil || ofUsers != nil && isOnlyByTiming
 	why.Blame = blame.String()

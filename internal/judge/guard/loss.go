@@ -24,6 +24,8 @@ type Loss struct {
 	AreSidecars bool
 	// IsOnlyMissing says that requests are missing, and that no second witness shows harm.
 	IsOnlyMissing bool
+	// IsUnreached says that steady requests ended with the old processes, and that the new ones have never got one.
+	IsUnreached bool
 	// AreNoErrors says that the answers which replace the good ones are no errors of the server.
 	AreNoErrors bool
 	// AreRefusals says that such answers replace them, whether or not they count like errors.
@@ -52,6 +54,8 @@ type Restarts struct {
 	AreAtSameAge bool
 	// LoseNothing says that some instance always served, and that no more requests failed than usual.
 	LoseNothing bool
+	// FollowLeak says that growing memory has foretold one of them.
+	FollowLeak bool
 }
 
 // AreLoop reports whether the restarts count as a crash loop. Short or equally long runs show that no person caused them.
@@ -68,7 +72,7 @@ func (r Restarts) AreLoop() bool {
 func occasionalRestart(c *Case) *Limit {
 	r := c.Restarts
 	switch {
-	case c.Measure != picture.Crashes || r.Most == 0 || r.AreLoop():
+	case c.Measure != picture.Crashes || r.Most == 0 || r.AreLoop() || r.FollowLeak:
 		return nil
 	case r.LoseNothing && r.Most < frequentRestarts:
 		return limit(Remark, "That is no crash loop, and nothing shows that users lost a request.")
@@ -94,7 +98,9 @@ func onlySidecars(c *Case) *Limit {
 
 // onlyMissing finds requests that may never have been sent.
 func onlyMissing(c *Case) *Limit {
-	if !c.Loss.IsOnlyMissing {
+	doOthersKeepTheirs := c.Environment.Busy > 0 && len(c.selectNeighbors(c.lostRequestsWith)) == 0
+	willBeAsked := !c.Environment.HasTies // the case is weighed again with the neighbors, and no limit can be lifted then
+	if !c.Loss.IsOnlyMissing || c.Loss.IsUnreached && (doOthersKeepTheirs || willBeAsked) {
 		return nil
 	}
 	return limit(Ask, "Requests can stay away for other reasons, and nothing else shows harm.")

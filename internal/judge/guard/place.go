@@ -17,8 +17,8 @@ func beganBefore(c *Case) *Limit {
 	switch {
 	case c.AreOldFine():
 		return nil
-	case c.hasWorsenedLastingHarm(): // a fix may start cold into a backlog
-		return limit(Ask, "The previous version had a part of this regression, and the rest may be a cold start.").until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
+	case c.addsToOlderProblem():
+		return c.limitAddedHarm()
 	case c.wasAsBadBefore() && c.hasOutlastedEarlierTrouble():
 		return limit(Ask, "The service was degraded before the deployment too, but that cause seems to be over. What is left may be this version's.")
 	case c.wasAsBadBefore(): // by the course
@@ -81,14 +81,40 @@ func (c *Case) IsExcusedByBefore() bool {
 	return c.HasCourse() && !c.AreOldFine() && c.wasAsBadBefore()
 }
 
-// hasWorsenedLastingHarm is true for a step up that only the version's own instances have made.
-func (c *Case) hasWorsenedLastingHarm() bool {
+// addsToOlderProblem is true for a version that is worse than a target with steady trouble, while the old instances are not.
+func (c *Case) addsToOlderProblem() bool {
 	before := c.Before.Level
-	if !c.Release.FollowsLastingHarm || !c.ScaleOf(before).Suffers(before) {
+	isSteady := c.Release.FollowsLastingHarm || !c.Before.WasGrowing && !c.followsBadVersion()
+	if !isSteady || !c.ScaleOf(before).Suffers(before) {
 		return false
 	}
-	most := LikeHarm * before.Mean() * (1 + course.FewDeviations/math.Sqrt(before.Sum))
-	return c.Now.Mean() > most && c.Old.Level.Mean() <= most
+	isWorse := func(l, than picture.Level) bool { return course.RankOf(c.Measure, l, than) == course.Worse }
+	areOldAsBad := c.Old.Level.Count > 0 && isWorse(c.Old.Level, before)
+	isFarWorse := !c.Scale().Suffers(before) && !c.Release.FollowsLastingHarm // that is no older problem, but a new one
+	return c.Now.Mean() > before.Mean() && isWorse(c.Now, cmp.Or(c.Before.Steady, before)) && !areOldAsBad && !isFarWorse
+}
+
+// limitAddedHarm blames the version for a step that came with it. Trouble also grows by itself, and durations drift with it.
+func (c *Case) limitAddedHarm() *Limit {
+	then := c.describe(c.Before.Steady)
+	cameWithVersion := c.Course.FadingBy == c.Measure && course.RankOf(c.Measure, c.Course.Opening, c.Before.Steady) == course.Worse &&
+		course.RankOf(c.Measure, c.Now, c.Course.Opening) > course.MayBeWorse
+	if c.Release.FollowsLastingHarm || cameWithVersion && !c.Measure.IsOfDurations() {
+		return limit(Ask, "Before the deployment, %s. The rest may be a cold start.", then).until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
+	}
+	return limit(Ask, "Before the deployment, %s. That problem may have grown by itself.", then)
+}
+
+// findOlderProblem returns the share of bad requests that a rollback would bring back, or 0 if its target was healthy.
+func (c *Case) findOlderProblem() float64 {
+	before := c.Before.Steady
+	switch {
+	case c.AtMax.IsClaimed && c.AtMax.Target.Mean() > c.AtMax.Share:
+		return c.AtMax.Target.Mean()
+	case c.Measure == picture.Errors && c.Part == "" && !c.followsBadVersion() && !c.Before.WasGrowing && c.ScaleOf(before).Suffers(before):
+		return before.Mean()
+	}
+	return 0
 }
 
 // wasAsBadBefore is about the version that a rollback would bring back.
@@ -97,7 +123,7 @@ func (c *Case) wasAsBadBefore() bool {
 	if c.followsBadVersion() && !c.Scale().Suffers(c.Before.OfTarget) {
 		return false
 	}
-	return hasGoneOn && c.Scale().Suffers(c.Before.Level)
+	return hasGoneOn && c.Scale().Suffers(c.Before.Level) && !c.addsToOlderProblem()
 }
 
 func (c *Case) followsBadVersion() bool { return c.Release.FollowsBadVersion || c.Incident.IsOpen() }
@@ -132,7 +158,7 @@ func oldInstances(c *Case) *Limit {
 	switch {
 	case old.IsAlone, wereNewFine && !doNewSufferNow:
 		return limit(Notify, "Only the old instances are affected: %s. A rollback would bring them back.", c.describe(old.Level))
-	case c.AreOldFine(), c.followsBadVersion(), c.hasWorsenedLastingHarm(): // their trouble is far less, or their own
+	case c.AreOldFine(), c.followsBadVersion(), c.addsToOlderProblem(): // their trouble is far less, or their own
 		return nil
 	case c.wasAsBadBefore() && c.hasOutlastedEarlierTrouble():
 		return nil

@@ -3,6 +3,8 @@ package picture
 import (
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Past is what a service did before a deployment. All lists are oldest first, and begin where its data does.
@@ -100,6 +102,10 @@ func (p *Past) Divisions(m Measure) map[Division]error {
 type FleetPast struct {
 	// LabelsTellVersion says that labels show which processes are those of the deployment.
 	LabelsTellVersion bool
+	// Labels has the first and the last row of the week in which each version label had requests.
+	Labels map[string]rules.TimeRange
+	// OwnLabel is that of the deployment, if it is among them.
+	OwnLabel string
 	// Err says why the last day lacks its instances.
 	Err error
 

@@ -112,7 +112,7 @@ func (t *Traffic) Split(m Measure, by Division) Split {
 	return *split
 }
 
-// Division is ByRoute, ByKind, or the name of a label.
+// Division is ByRoute, ByKind, ByMethod, or the name of a label.
 type Division string
 
 const (
@@ -120,6 +120,8 @@ const (
 	ByRoute Division = ""
 	// ByKind tells durations apart by method, route and the plan's labels at once. It exists only if that is finer than ByRoute.
 	ByKind Division = "*"
+	// ByMethod has parts such as "PUT". It exists only for answers that have several methods, and no routes.
+	ByMethod Division = "*method"
 )
 
 // MaxParts is the most that a Split has.

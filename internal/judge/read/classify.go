@@ -167,7 +167,7 @@ func (in *intake) findOwner(series map[string]string) *owner {
 }
 
 func (in *intake) findClass(series map[string]string) *class {
-	kind := keyOf(series, slices.Concat(in.naming.labelsOf(picture.ByKind), in.naming.tasks))
+	kind := keyOf(series, in.naming.labelsOf(picture.ByKind))
 	key := classKey{kind: kind, status: in.stream.statusOf(series), isProbe: in.isProbe || in.namesProbe != nil && in.namesProbe(series)}
 	for _, sub := range in.subsets {
 		if sub.matchers.match(series) {

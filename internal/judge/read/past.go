@@ -216,6 +216,7 @@ func (h *history) readRecent() {
 		if len(h.past.Recent) > 0 || hasData(step) || step.Mark == picture.Missing {
 			h.past.Recent = append(h.past.Recent, step)
 		}
+		h.noteLabels(step)
 		if step.At.Equal(before) {
 			h.past.Before, h.fleetBefore = step, p.stream.fleet.asOld()
 		}

@@ -2,6 +2,7 @@ package read
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,6 +24,11 @@ var (
 // unmatched is what libraries write, in any case, for a request that has no route.
 var unmatched = []string{"unknown", "not_found", "notfound", "redirection", "none", "unmatched", "<unmatched>", "other", "_other", "<unnamed view>", "/**", "/*", "*", "404", "-"}
 
+// listenerLabel has values such as orders-0. A listener's threads are one route, because a release deals their partitions anew.
+const listenerLabel = "name"
+
+var threadNumber = regexp.MustCompile(`-\d+$`)
+
 // RouteName returns "" for a label's value that stands for no route.
 func RouteName(value string) string {
 	if slices.ContainsFunc(unmatched, func(u string) bool { return strings.EqualFold(u, value) }) {
@@ -33,7 +39,7 @@ func RouteName(value string) string {
 
 // naming is how the requests of one metric are divided.
 type naming struct {
-	methods, routes, actions, by, tasks []string
+	methods, routes, actions, by []string
 	// divisions are those that exist, each with the reason why it can't be read, if any.
 	divisions map[picture.Division]error
 	// seenRouteLabels are those that some series has, or all if no series is known.
@@ -55,6 +61,8 @@ func (n *naming) labelsOf(d picture.Division) []string {
 	switch d {
 	case picture.ByRoute:
 		return slices.Concat(n.methods, n.routes, n.actions)
+	case picture.ByMethod:
+		return n.methods
 	case picture.ByKind:
 		return slices.Concat(n.methods, n.routes, n.actions, n.by)
 	}
@@ -69,6 +77,9 @@ func (n *naming) nameOf(d picture.Division, series map[string]string) string {
 	name := RouteName(joinValues(series, n.routes))
 	if name == "" {
 		return ""
+	}
+	if slices.Equal(n.routes, []string{listenerLabel}) {
+		name = threadNumber.ReplaceAllString(name, "")
 	}
 	if method := strings.ToUpper(joinValues(series, n.methods)); method != "" && !strings.HasPrefix(name, method+" ") {
 		name = method + " " + name
@@ -109,6 +120,11 @@ func (l listing) has(label string) bool {
 
 func (l listing) present(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !l.has(name) })
+}
+
+// varies reports whether the series differ in these labels.
+func (l listing) varies(names []string) bool {
+	return slices.ContainsFunc(l, func(series map[string]string) bool { return joinValues(series, names) != joinValues(l[0], names) })
 }
 
 // namesPort is true for the label endpoint of the Prometheus operator.

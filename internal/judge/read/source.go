@@ -35,8 +35,6 @@ type Source struct {
 	By      []string
 	// DividesOthers is for a control, which needn't be of the previous version.
 	DividesOthers bool
-	// Tasks are like By, but no part of picture.ByKind: new ones there would cast doubt on the mean of the sum.
-	Tasks []string
 
 	// FollowsInstances asks for their restarts and downtimes.
 	FollowsInstances bool
@@ -110,7 +108,7 @@ type Related struct {
 func NewSource(s *rules.RuleSettings, scope promql.SeriesScope) Source {
 	return Source{
 		Prometheus: s.PrometheusName, Interval: max(time.Second/10, time.Duration(s.EvaluationInterval)), Selection: s.SeriesSelection, Scope: scope,
-		Tasks: withoutEmpty(s.TaskLabel), Depth: WholePast,
+		Depth: WholePast,
 	}
 }
 
@@ -141,7 +139,6 @@ func (s *Source) Merge(o *Source) {
 	}
 	s.Histogram = s.Histogram.merge(o.Histogram)
 	s.Divides, s.By = s.Divides || o.Divides, union(s.By, o.By)
-	s.Tasks = union(s.Tasks, o.Tasks)
 	if o.FollowsInstances {
 		s.FollowsInstances = true
 		s.Healthy, s.Proxies = o.Healthy, o.Proxies
@@ -185,7 +182,7 @@ func (s *Source) canaryLabel(d rules.Deployment) string {
 func (s *Source) ofControl() Source {
 	c := Source{
 		Prometheus: s.Prometheus, Interval: s.Interval, Selection: s.Selection, Scope: s.Scope, CanaryLabel: s.CanaryLabel,
-		Requests: s.Requests, Failures: s.Failures, Histogram: s.Histogram, Divides: s.Divides, By: s.By, Tasks: s.Tasks, Lookback: s.Lookback,
+		Requests: s.Requests, Failures: s.Failures, Histogram: s.Histogram, Divides: s.Divides, By: s.By, Lookback: s.Lookback,
 	}
 	if s.Lookback > 0 {
 		c.Depth = s.Depth

@@ -46,9 +46,35 @@ func (h *history) noteFirstRun(step *picture.Step) {
 
 func (h *history) noteStarts(step *picture.Step) {
 	h.noteFirstRun(step)
+	h.noteLabels(step)
 	for _, s := range step.Fleet.Shares {
 		if s.IsNew || s.HasRestarted {
 			h.starts = append(h.starts, step.At)
+		}
+	}
+}
+
+// noteLabels takes the rows in any order.
+func (h *history) noteLabels(step *picture.Step) {
+	f := &h.past.Fleet
+	for i := range step.Fleet.Shares {
+		share := &step.Fleet.Shares[i]
+		if share.Label == "" || share.Requests() == 0 {
+			continue
+		}
+		if f.Labels == nil {
+			f.Labels = map[string]rules.TimeRange{}
+		}
+		seen := f.Labels[share.Label]
+		if seen.From.IsZero() || step.At.Before(seen.From) {
+			seen.From = step.At
+		}
+		if step.At.After(seen.To) {
+			seen.To = step.At
+		}
+		f.Labels[share.Label] = seen
+		if share.IsVersion && h.labelsTell {
+			f.OwnLabel = share.Label
 		}
 	}
 }

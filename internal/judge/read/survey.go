@@ -43,7 +43,7 @@ type size struct {
 }
 
 func newLayout(s *Source) layout {
-	n := naming{tasks: s.Tasks, routes: s.Selection.RouteLabels, seenRouteLabels: s.Selection.RouteLabels}
+	n := naming{routes: s.Selection.RouteLabels, seenRouteLabels: s.Selection.RouteLabels}
 	n.by = slices.DeleteFunc(slices.Clone(s.By), func(label string) bool { return slices.Contains(n.routes, label) })
 	return layout{answers: n, durations: n}
 }
@@ -158,7 +158,7 @@ func (v *survey) listFeeds(about subject, series ...selection) (feeds []feed) {
 		ofRoute = append(ofRoute, exceptionLabels...)
 	}
 	list(picture.ByRoute, ofRoute)
-	for _, label := range union(n.by, n.tasks) {
+	for _, label := range n.by {
 		list(picture.Division(label), []string{label})
 	}
 	if about != aboutAnswers && len(n.by) > 0 {
@@ -233,11 +233,13 @@ func (v *survey) learnNaming(about subject, selector *promql.Selector, errs map[
 		err = picture.ErrTooManyParts
 	}
 	n.addDivision(picture.ByRoute, routes, err)
-	for _, label := range union(n.by, n.tasks) {
+	for _, label := range n.by {
 		d := picture.Division(label)
 		n.addDivision(d, v.listings[key(d)], errs[key(d)])
 	}
 	switch _, hasRoutes := n.divisions[picture.ByRoute]; {
+	case about == aboutAnswers && !hasRoutes && routes.varies(n.methods):
+		n.addDivision(picture.ByMethod, routes, nil)
 	case about == aboutAnswers:
 	case len(n.by) > 0:
 		n.addDivision(picture.ByKind, v.listings[key(picture.ByKind)], errs[key(picture.ByKind)])

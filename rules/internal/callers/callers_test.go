@@ -20,7 +20,7 @@ func TestOnlyTroubleThatGoesOnAndIsNoOutageAsks(t *testing.T) {
 		"an outage":  {[]judged.Finding{{Caller: "web", Since: at, Outage: "Others fail too."}}, rules.VerdictHealthy},
 	} {
 		e := &evidence{}
-		e.FollowCallers(c.noted)
+		e.FollowFindings(c.noted, nil)
 		got := e.AddQueryResultsAndEvaluate(at, nil)
 		mayRollBack := got.Verdict == rules.VerdictBreached && got.MaxPower != rules.PowerAsk
 		if got.Verdict != c.want || mayRollBack {

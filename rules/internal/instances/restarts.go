@@ -69,7 +69,27 @@ func (e *targetEvidence) findRestarts() (r restarts) {
 	areMany := e.countLosses(r.of) >= max(manyInstances, len(e.version)/4)
 	r.areUnusual = (r.areRepeated || areMany) && isUnusual(len(all), e.restartsPerSecond, e.at.Sub(r.first)+e.interval)
 	r.areLoop = r.areUnusual && r.areRepeated && (r.AreLoop() || e.settings.IsRaised)
+	e.weighLeak(&r, all)
 	return r
+}
+
+// FollowLeak takes the time in which the rule resources has found one.
+func (e *targetEvidence) FollowLeak(found rules.TimeRange) { e.leak = found }
+
+// weighLeak takes a death that a leak has foretold for a crash. People restart what leaks, or deploy its fix, so it is a loop
+// only once the leak or the death has come back.
+func (e *targetEvidence) weighLeak(r *restarts, all []death) {
+	i := slices.IndexFunc(all, func(d death) bool {
+		endedAt := d.at.Add(-d.downtime)
+		return endedAt.After(e.leak.From) && endedAt.Sub(e.leak.To) <= e.patience
+	})
+	if i < 0 {
+		return
+	}
+	isBack := r.Most > 1 || len(r.of) == len(e.version) && e.leak.To.Sub(r.last) > e.patience
+	r.FollowLeak, r.areUnusual = true, true
+	r.areRepeated, r.areLoop = r.areRepeated || isBack, r.areLoop || isBack
+	r.goOn = r.goOn || e.at.Sub(r.last) <= all[i].uptime+e.patience
 }
 
 func (e *targetEvidence) describeRuns(r *restarts, all []death) {
@@ -136,6 +156,9 @@ func (e *targetEvidence) judgeRestarts(result *guard.Finding, r restarts) {
 		result.Sign = rules.SignCrashLoop
 		e.claimCrashes(result, r, "It is in a crash loop: "+counted)
 	default:
+		if r.FollowLeak {
+			result.Sign = rules.SignMayLoop
+		}
 		e.claimCrashes(result, r, "Instances restart: "+counted)
 	}
 }
@@ -146,7 +169,7 @@ func (e *targetEvidence) awaitsNextRestart(r restarts) bool {
 	switch {
 	case r.areLoop, keepLosingRequests: // a breach while they go on, and no pass while they pause
 		return !r.goOn
-	case e.settings.IsRaised: // the plan says that any are too many
+	case e.settings.IsRaised, r.FollowLeak: // any are too many
 		return false
 	}
 	timeToSee := 2 * e.interval
@@ -157,6 +180,9 @@ func (e *targetEvidence) awaitsNextRestart(r restarts) bool {
 func (e *targetEvidence) claimCrashes(result *guard.Finding, r restarts, reason string) {
 	e.crashes = &r
 	result.Verdict, result.Reason = rules.VerdictBreached, reason+r.of.nameFirst()
+	if r.FollowLeak {
+		result.Reason += " Its memory had kept growing until then."
+	}
 	if !r.areRepeated {
 		result.Note(guard.WeakSign, "Single restarts don't prove a crash.")
 	}

@@ -34,6 +34,7 @@ type targetEvidence struct {
 	// firstUpAt is when an instance of the version first was, and oldUpAt when another last was.
 	firstUpAt, oldUpAt time.Time
 
+	leak     rules.TimeRange // in which another rule has found one
 	outage   outage
 	crashes  *restarts     // nil: the last evaluation claimed none
 	replaced *replacements // likewise

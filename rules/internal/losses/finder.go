@@ -28,8 +28,6 @@ type Config struct {
 	CountsRefusals, TellsVersionsApart bool
 	// IsWorker says that the service answers no one, so that less work is its only sign.
 	IsWorker bool
-	// TaskLabel is that of rules.RuleSpec.
-	TaskLabel string
 }
 
 // bake is what all parts of a Finder share.
@@ -56,10 +54,8 @@ type Finder struct {
 	total    total
 	refusals refusals
 	routes   routes
-	tasks    *routes // nil without a TaskLabel
 	fleet    fleet
 	fall     fall
-	ofTasks  *Loss
 }
 
 // NewFinder returns one that knows no past yet.
@@ -67,10 +63,7 @@ func NewFinder(c *Config, d rules.Deployment) *Finder {
 	f := &Finder{bake: bake{Config: c, deployedAt: d.OccurredAt, forecast: Forecast{Depth: CollapsedShare}}}
 	f.total = total{bake: &f.bake}
 	f.refusals = refusals{bake: &f.bake, total: &f.total, routes: &f.routes}
-	f.routes = routes{bake: &f.bake, total: &f.total, division: picture.ByRoute}
-	if c.TaskLabel != "" {
-		f.tasks = &routes{bake: &f.bake, total: &f.total, division: picture.Division(c.TaskLabel)}
-	}
+	f.routes = routes{bake: &f.bake, total: &f.total}
 	f.fleet = fleet{bake: &f.bake, total: &f.total}
 	f.fleet.roster.Rollout = course.RolloutOf(d)
 	f.fall = fall{bake: &f.bake, fleet: &f.fleet}
@@ -90,10 +83,6 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	}
 	f.refusals.add(step, now)
 	f.routes.add(step, now)
-	if f.tasks != nil {
-		f.tasks.add(step, now)
-		f.ofTasks, _ = f.tasks.find(f.Accepted)
-	}
 	f.fleet.add(step, now)
 	f.fall.add(step, f.refusals.goodShare)
 	ofRoutes, acceptedRate := f.routes.find(f.Accepted)
@@ -105,17 +94,9 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	return worst
 }
 
-// DescribeStoppedTasks returns sentences, or "". Add never returns that loss.
-func (f *Finder) DescribeStoppedTasks() string {
-	if f.ofTasks == nil || !f.ofTasks.IsProven {
-		return ""
-	}
-	return f.ofTasks.Reason
-}
-
 // DescribeFewerSuccesses returns sentences, or "". It is for a service without routes, where a loss below a quarter is never found.
 func (f *Finder) DescribeFewerSuccesses() string {
-	if len(f.routes.known) > 0 {
+	if len(f.routes.known) > 0 && f.routes.division == picture.ByRoute {
 		return ""
 	}
 	return f.refusals.describeChange()
@@ -125,7 +106,9 @@ func (f *Finder) DescribeFewerSuccesses() string {
 func (f *Finder) LacksPastOfFalls() bool { return f.fall.meter == nil }
 
 // LacksPastOfRoutes reports whether a small route could vanish unnoticed.
-func (f *Finder) LacksPastOfRoutes() bool { return f.routes.lacksPast }
+func (f *Finder) LacksPastOfRoutes() bool {
+	return f.routes.lacksPast && f.routes.division == picture.ByRoute
+}
 
 // Loss is good answers that users no longer get. Until it is proven, the next minutes will tell.
 type Loss struct {

@@ -191,7 +191,8 @@ func drawLoss(r *rand.Rand, part float64) func(*flow) {
 }
 
 func TestVersionThatServesNoUserAtTheEndNeverPasses(t *testing.T) {
-	forShops(t, isHeldBack, func(r *rand.Rand) func(*flow) { return drawLoss(r, 1) })
+	isNoPass := func(o picturetest.Outcome) bool { return isHeldBack(o) || o == picturetest.RollsBack }
+	forShops(t, isNoPass, func(r *rand.Rand) func(*flow) { return drawLoss(r, 1) })
 }
 
 func TestVersionThatLosesMostOfASteadyRouteNeverPasses(t *testing.T) {

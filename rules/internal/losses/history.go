@@ -19,9 +19,6 @@ func (f *Finder) Learn(past *picture.Past) {
 	f.learnRequests(past)
 	f.refusals.learn(past)
 	f.routes.learn(past)
-	if f.tasks != nil {
-		f.tasks.learn(past)
-	}
 	f.fleet.learn(past)
 }
 

@@ -84,7 +84,8 @@ func (rs *routes) refuseOnMostRoutes(suspects []*route) bool {
 			count++
 		}
 	}
-	return !rs.haveMoved && float64(count) > mostOf*float64(len(rs.known))
+	areRoutes := rs.division == picture.ByRoute // most methods are writes, which may be closed on purpose
+	return areRoutes && !rs.haveMoved && float64(count) > mostOf*float64(len(rs.known))
 }
 
 // countPlain is that of Config, for a route. It leaves out the status that is the route's good answer.

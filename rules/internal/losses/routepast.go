@@ -49,6 +49,9 @@ type routeRow struct {
 }
 
 func (rs *routes) learn(past *picture.Past) {
+	if _, hasOnlyMethods := past.AnswersBy[picture.ByMethod]; hasOnlyMethods && !rs.Measure.IsOfDurations() {
+		rs.division = picture.ByMethod
+	}
 	var rows []routeRow
 	requests := map[string]float64{}
 	for _, step := range past.Splits {

@@ -15,7 +15,8 @@ import (
 // routes finds one that has lost its good answers, while no other has gained them.
 type routes struct {
 	*bake
-	total    *total
+	total *total
+	// division is picture.ByMethod for a service without routes.
 	division picture.Division
 	// lacksPast says that a small route isn't known to be steady.
 	lacksPast bool
@@ -159,9 +160,6 @@ func (rs *routes) add(step *picture.Step, now onset) {
 	rs.addOld(step.Previous.Split(rs.Measure, rs.division), rs.Interval, 1-share)
 }
 
-// canHaveHeirs is false for tasks. Users may move to other routes, but no known task does the work of one that stops.
-func (rs *routes) canHaveHeirs() bool { return rs.division == picture.ByRoute }
-
 func (rs *routes) share() float64 { return ratio(rs.ofVersion.count, rs.ofAll.count) }
 
 // isSuspect leaves out answers that aren't expected now, or that the other versions explain.
@@ -249,7 +247,7 @@ func (rs *routes) haveOthersGained() bool {
 	gained, unchanged := 0.0, rest
 	for _, r := range rs.known {
 		peers := rest.Served - r.recent.count
-		if r.isLacking() || peers < MinExpectedToBreach || !rs.canHaveHeirs() {
+		if r.isLacking() || peers < MinExpectedToBreach {
 			continue
 		}
 		expected := r.rate * peers / (rest.byRate - r.rate)
@@ -291,9 +289,16 @@ func (rs *routes) find(accepted ceiling.List) (found *Loss, acceptedRate float64
 		found = findWorst(found, rs.judge(r, lost, rs.haveMoved))
 	}
 	if found != nil && len(suspects) > 1 {
-		found.Reason += fmt.Sprintf(" %d routes are affected. They include %s.", len(suspects), nameOthers(suspects, found.Route))
+		found.Reason += fmt.Sprintf(" %d %s are affected. They include %s.", len(suspects), rs.noun(), nameOthers(suspects, found.Route))
 	}
 	return found, acceptedRate
+}
+
+func (rs *routes) noun() string {
+	if rs.division == picture.ByMethod {
+		return "methods"
+	}
+	return "routes"
 }
 
 // maxNamedOthers fit into a page.
@@ -325,7 +330,7 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 		return nil
 	}
 	fate, name := fateLost, fmt.Sprintf("%.80s", r.name)
-	if isInTotal := r.customary.Name == ""; isInTotal && rs.canHaveHeirs() && !s.IsProven && !found.IsReplaced {
+	if isInTotal := r.customary.Name == ""; isInTotal && !s.IsProven && !found.IsReplaced {
 		now := rs.weigh(lost, l.onset)
 		if now > 0 {
 			now = max(0, now+l.lowestOdds)

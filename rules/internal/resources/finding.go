@@ -11,6 +11,7 @@ import (
 
 // finding is about one gauge, of an instance or of the version. It is zero if that wasn't measured.
 type finding struct {
+	sign  sign
 	gauge gauge
 	grade grade
 	share float64 // of what is allowed

@@ -31,10 +31,14 @@ type evidence struct {
 	fleet    *fleet
 	meanLoad curve          // of the version's instances, since the deployment. That of a single one is too noisy.
 	streaks  [signs]*streak // nil: it hasn't been seen
+	leak     rules.TimeRange
 }
 
 // Learn implements adapter.Judge.
 func (e *evidence) Learn(from *picture.Past) { e.fleet = e.learn(from) }
+
+// FindLeak returns from when to when growing memory has been a breach, or zero.
+func (e *evidence) FindLeak() rules.TimeRange { return e.leak }
 
 // Focus implements adapter.Judge.
 func (*evidence) Focus() picture.Focus { return picture.Focus{} }
@@ -59,21 +63,28 @@ func (e *evidence) Judge(step *picture.Step) guard.Finding {
 		e.follow(manyHandles, ofLevel, e.judgeHandles(own, control)),
 	}
 	findings = slices.DeleteFunc(findings, func(f finding) bool { return f.text == "" })
-	if len(findings) == 0 {
+	if len(own) == 0 || len(findings) == 0 {
 		return e.unjudged(rules.VerdictLowTraffic, fmt.Sprintf("CPU and memory are compared once an instance has served for %s.", rules.Duration(e.warmUp())))
 	}
 	return e.evaluate(findings, own)
 }
 
-// follow adds a finding to its streak.
+// follow adds a finding to its streak, and returns the last harmful one while that is a breach.
 func (e *evidence) follow(s sign, t timing, f finding) finding {
+	f.sign = s
 	if f.grade == harmful && e.streaks[s] == nil {
 		e.streaks[s] = &streak{}
 	}
 	if e.streaks[s] != nil {
 		e.streaks[s].add(e.fleet.At, f, t)
 	}
-	return f
+	if !e.streaks[s].isBreach() {
+		return f
+	}
+	if s == growingMemory && f.grade == harmful {
+		e.leak = rules.TimeRange{From: cmp.Or(e.leak.From, e.fleet.At), To: e.fleet.At}
+	}
+	return e.streaks[s].last
 }
 
 // findBreach returns nil if there is none.
@@ -96,10 +107,9 @@ func (e *evidence) evaluate(findings []finding, own []*instance) guard.Finding {
 	case breach != nil:
 		worst = breach.last
 		result.Verdict = rules.VerdictBreached
-		others := describe(findings, func(f finding) bool { return f.grade >= dearer && f.gauge != worst.gauge })
-		result.Reason = joinSentences(worst.text, e.yardsticks[worst.gauge].Describe(), others)
+		result.Reason = joinSentences(worst.text, e.yardsticks[worst.gauge].Describe(), describeOthers(findings, worst))
 	case worst.grade == harmful:
-		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, worst.text
+		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, joinSentences(worst.text, describeOthers(findings, worst))
 	case worst.grade == dearer:
 		result.Sign = rules.SignRemark
 		result.Reason = "It now costs more to run. " + describe(findings, func(f finding) bool { return f.grade == dearer })
@@ -109,6 +119,12 @@ func (e *evidence) evaluate(findings []finding, own []*instance) guard.Finding {
 	result.MeasuredValue = new(worst.share)
 	e.addFigures(&result, worst, own)
 	return result
+}
+
+func describeOthers(findings []finding, named finding) string {
+	return describe(findings, func(f finding) bool {
+		return f.sign != named.sign && (f.grade == harmful || f.grade == dearer && f.gauge != named.gauge)
+	})
 }
 
 func describe(findings []finding, isWanted func(finding) bool) (text string) {

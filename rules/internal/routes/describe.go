@@ -39,16 +39,13 @@ func shorten(text string) string {
 
 // Name returns such as "POST /pay" or "tenant=acme".
 func (f Finding) Name() string {
-	if f.split.Label != "" && !f.split.isOfTasks() {
+	if f.split.Label != "" {
 		return f.split.Label + "=" + shorten(f.part.name)
 	}
 	return shorten(f.part.name)
 }
 
 func (s *Split) noun() string {
-	if s.isOfTasks() {
-		return "types of task"
-	}
 	if s.Label != "" {
 		return "values of " + s.Label
 	}

@@ -122,9 +122,6 @@ func (a *armMix) excuse(s *Split, found sample, edge int, target float64) (excus
 		excused = min(a.credit, badOfHard*surplus/expectedOfHard)
 		a.credit -= excused
 	}
-	if s.isOfTasks() { // the test of a new task only tells chat, so the sum must keep its failures
-		return excused, expected
-	}
 	alsoOfOld := (old.Bad - excused) * min(1, fresh.Total/max(1, old.Total))
 	return excused + max(0, fresh.Bad-alsoOfOld), expected
 }

@@ -67,22 +67,6 @@ func NewSplits(c *Config, past *picture.Past, cutoffs []float64) (splits []*Spli
 	return slices.DeleteFunc(splits, func(s *Split) bool { return !s.isActive && s.note == "" })
 }
 
-// NewTaskSplit returns nil unless the series have the rule's task label.
-func NewTaskSplit(c *Config, past *picture.Past, cutoffs []float64) *Split {
-	if c.Settings.TaskLabel == "" {
-		return nil
-	}
-	s := &Split{Config: c, Label: c.Settings.TaskLabel, weight: Weight}
-	if err := s.learn(past, cutoffs); err != nil {
-		s.note = s.describeFailure(err)
-	} else if !s.isActive {
-		return nil
-	}
-	return s
-}
-
-func (s *Split) isOfTasks() bool { return s.Label != "" && s.Label == s.Settings.TaskLabel }
-
 // armCount is for the version, and then each control.
 func (c *Config) armCount() int { return 1 + len(c.Controls) }
 

@@ -23,10 +23,10 @@ type evidence struct {
 	forecast *losses.Forecast
 	rollout  rules.Rollout
 
-	deployedAt, at           time.Time
-	version                  string
-	isCanary, removesTraffic bool
-	accepted                 ceiling.List
+	deployedAt, at                    time.Time
+	version                           string
+	isCanary, hasSlot, removesTraffic bool
+	accepted                          ceiling.List
 
 	served               float64         // by the version, since the deployment
 	recent               counting.Window // of the version's, the service's and the expected requests
@@ -38,6 +38,8 @@ type evidence struct {
 	beside               sideBySide
 	steady               steadyRun
 	isScraped, hadSeries bool
+	oldRanAt             time.Time
+	areOnlyNewUp         bool
 
 	loss   *losses.Loss // of the last step, if any
 	probes *probes      // nil: the service has users
@@ -48,6 +50,7 @@ func (r *rule) newEvidence(d rules.Deployment) *evidence {
 	return &evidence{
 		rule: r, finder: finder, forecast: finder.Forecast(), rollout: rules.RolloutOf(d), version: d.Version, deployedAt: d.OccurredAt,
 		isCanary: d.Strategy == rules.StrategyCanary, removesTraffic: d.Labels["traffic"] == "less",
+		hasSlot: d.Slot != "" || d.Strategy == rules.StrategyBlueGreen || d.Strategy == rules.StrategyFeatureToggle,
 	}
 }
 
@@ -87,14 +90,11 @@ func (e *evidence) Judge(step *picture.Step) guard.Finding {
 		e.hadSeries = e.hadSeries || hasSeries || e.isScraped
 		e.add(version, max(version, service))
 		e.addOthers(service-version, step.Others.IsScraped || step.Previous.IsScraped)
+		e.followReplacement(&step.Fleet)
 		e.followLosses(step)
 		e.addProbes(cmp.Or(step.Related[healthChecks], step).Version.Probes)
 	}
-	result := e.withProbes(e.withLoss(e.evaluate()))
-	if !e.removesTraffic {
-		result.TaskFinding = e.finder.DescribeStoppedTasks()
-	}
-	return result
+	return e.withProbes(e.withLoss(e.evaluate()))
 }
 
 // Focus implements adapter.Judge.
@@ -124,11 +124,13 @@ func (e *evidence) add(version, service float64) {
 	if share == 0 && e.served == 0 { // it is awaited after all, so it has missed nothing
 		e.ofVersion = losses.Shortfall{}
 	}
+	if isDue || !e.isWarmingUp() { // the service must do its work during a rollout too
+		e.ofService.Add(losses.Expect(expected, service, e.Interval), e.forecast.Depth)
+		e.ofService.IsProven = e.forecast.IsKnown && e.isProven(e.ofService, e.forecast.Pause)
+	}
 	if !isDue {
 		return
 	}
-	e.ofService.Add(losses.Expect(expected, service, e.Interval), e.forecast.Depth)
-	e.ofService.IsProven = e.forecast.IsKnown && e.isProven(e.ofService, e.forecast.Pause)
 	e.steady.add(service)
 	e.ofVersion.Add(losses.Expect(share*service, version, e.Interval), losses.CollapsedShare)
 }
@@ -152,7 +154,7 @@ const (
 func (e *evidence) dueShare() (share float64, isDue bool) {
 	r := e.rollout
 	switch {
-	case guard.ColdStart.Applies(e.age() < time.Duration(e.settings.WarmUpDuration)):
+	case e.isWarmingUp():
 		return 0, false
 	case r.HasEndedBy(e.at) && e.isCanary && r.Stage == "":
 		return shareOfCanary, true
@@ -165,6 +167,10 @@ func (e *evidence) dueShare() (share float64, isDue bool) {
 		return shareOfCanary, true
 	}
 	return 0, e.TellsVersionsApart && e.served > 0
+}
+
+func (e *evidence) isWarmingUp() bool {
+	return guard.ColdStart.Applies(e.age() < time.Duration(e.settings.WarmUpDuration))
 }
 
 // stageShare reads the name of a current stage such as "25%".

@@ -52,6 +52,7 @@ func (e *evidence) Testify(c *guard.Case) {
 	isLost := e.losesItsShare(recent)
 	c.Loss.IsOnlyMissing = !e.isScraped || !isLost && !e.settings.IsRaised
 	c.Loss.IsOfUsers = sign == rules.SignWorkStopped
+	c.Loss.IsUnreached = sign == rules.SignWorkStopped && e.isUnreached(c.Since)
 
 	switch {
 	case isLost:
@@ -63,6 +64,30 @@ func (e *evidence) Testify(c *guard.Case) {
 	case e.served == 0 && !e.isScraped:
 		c.Start = course.Start{IsPending: true, Served: course.NoneServed}
 	}
+}
+
+// followReplacement notes when the last old process has gone, while new ones are up.
+func (e *evidence) followReplacement(f *picture.Fleet) {
+	isOld := func(i picture.Instance) bool {
+		if e.TellsVersionsApart && i.Version != picture.VersionUnknown {
+			return i.Version == picture.OtherVersion && !i.IsDown
+		}
+		return !i.IsDown && i.Process.StartedAt.Before(e.deployedAt.Add(-e.Patience))
+	}
+	isUp := func(i picture.Instance) bool { return !i.IsDown }
+	if slices.ContainsFunc(f.Instances, isOld) {
+		e.oldRanAt = e.at
+	}
+	e.areOnlyNewUp = slices.ContainsFunc(f.Instances, isUp) && !e.oldRanAt.Equal(e.at)
+}
+
+// isUnreached leaves out what may wait for its requests: a slot, a stage and a worker.
+func (e *evidence) isUnreached(onset time.Time) bool {
+	mayWait := e.hasSlot || e.rollout.Stage != "" || e.IsWorker || !e.rollout.HasEndedBy(e.at)
+	_, isUsuallyBusy := e.forecast.RateAt(e.age())
+	wasSteady := (isUsuallyBusy || e.forecast.Pause <= picture.LongestScrape) && e.forecast.Pause <= e.Patience && e.idleBefore == losses.Tally{}
+	wereOldIdle := e.oldRanAt.Sub(onset) > e.Patience/2
+	return e.served == 0 && e.areOnlyNewUp && wasSteady && !mayWait && !wereOldIdle
 }
 
 func (e *evidence) findMissing(sign rules.Sign) losses.Tally {

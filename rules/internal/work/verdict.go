@@ -47,10 +47,10 @@ func (e *evidence) judge(recent requestSums) (rules.Verdict, rules.Sign, string)
 	switch {
 	case !e.hadSeries && !e.forecast.IsKnown:
 		return rules.VerdictNoData, rules.SignNeverHadData, "There is no series of requests."
-	case !isDue && e.served == 0:
-		return rules.VerdictInconclusive, "", "The version is still starting."
 	case e.forecast.IsKnown && !mayRest && e.isProven(e.ofService, e.forecast.Pause):
 		return rules.VerdictBreached, rules.SignWorkStopped, e.describeStop()
+	case !isDue && e.served == 0:
+		return rules.VerdictInconclusive, "", "The version is still starting."
 	case e.isProven(e.ofVersion, 0):
 		return rules.VerdictBreached, rules.SignNoUsers, e.describeNoUsers(recent)
 	case !e.removesTraffic && e.steady.isLikeProbes(0.9*rate*e.Interval.Seconds()):

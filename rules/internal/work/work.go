@@ -116,7 +116,7 @@ func newRule(s rules.RuleSettings) *rule {
 	return &rule{settings: s, Config: losses.Config{
 		Measure: picture.Requests, Interval: time.Duration(s.EvaluationInterval), Patience: s.Patience(),
 		Minute: course.ReleaseOf(&rules.Plan{BakeDuration: s.BakeDuration}, rules.Deployment{}).Minute,
-		WarmUp: time.Duration(s.WarmUpDuration), MaxSampleAge: time.Duration(s.MaxSampleAge()), TaskLabel: s.TaskLabel,
+		WarmUp: time.Duration(s.WarmUpDuration), MaxSampleAge: time.Duration(s.MaxSampleAge()),
 	}}
 }
 

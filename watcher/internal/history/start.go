@@ -33,8 +33,8 @@ type Start struct {
 	RolledOutAt time.Time `json:"rolled_out,omitzero"`
 	// Constant is a version label that tells no versions apart. The watch goes on without labels.
 	Constant string `json:"constant,omitempty"`
-	// EndsConstant takes that back, because the watched version has a label of its own.
-	EndsConstant bool `json:"ends_constant,omitempty"`
+	// IsGuess says that only a restart long before the event speaks for MovesTo.
+	IsGuess bool `json:"guess,omitempty"`
 }
 
 // Habits are what earlier rollouts have shown about a lane's witnesses. They are stored.

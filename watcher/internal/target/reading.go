@@ -38,15 +38,21 @@ type standing uint8
 
 const (
 	tolerated standing = iota // people have kept or accepted it, or its other cause lasts
-	late                      // it began after the pass, so it needn't be the version's
+	late                      // it began after the watch, so it needn't be the version's
 	unexcused                 // it may have hidden behind another cause
 	own
 )
 
+// A watch has seen a version do well if it had leastJudgedRequests, and no less than one part in likeTraffic of its later ones.
+const leastJudgedRequests, likeTraffic = 100, 2
+
 func (r Record) weigh(c serving.Course) standing {
 	isAsJudged := c.Last.Mean() <= serving.WorseningFactor*c.Then.Mean()
 	wasInherited := c.IsHarm(c.Before) && c.IsHarm(c.Then)
+	wasJudgedWell := c.Then.Count >= max(leastJudgedRequests, c.Last.Count/likeTraffic) && !c.IsHarm(c.Then) && r.At.Sub(r.DeployedAt) >= StartTime
 	switch {
+	case r.Harm == "" && !r.HadPassed && wasJudgedWell && c.HarmFrom.Sub(r.At) > StartTime:
+		return late
 	case r.Harm != "", !r.IsExcused && !r.HadPassed:
 		return own
 	case r.IsKept && isAsJudged && !c.IsGrave():

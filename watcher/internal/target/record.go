@@ -26,6 +26,8 @@ type Record struct {
 	Last Trouble `json:"last,omitzero"`
 	// HiddenHarm is a Harm that ended when all its processes were replaced. Nothing shows that they still ran this version.
 	HiddenHarm string `json:"hidden_harm,omitempty"`
+	// Leak is a finding about resources that it had, or that the version before had if this one ran too briefly to show it.
+	Leak string `json:"leak,omitempty"`
 	// GaveWayTo is the label that served in its place at last, without an event.
 	GaveWayTo string `json:"gave_way_to,omitempty"`
 	// IsOfShadow means that it passed only because its plan was in shadow mode.
@@ -70,6 +72,8 @@ func (r Record) DescribeDoubtOfRecovery(version string) string {
 		return version + " was degraded until all its instances were replaced, perhaps by another version: " + r.HiddenHarm
 	case r.Last.HasLostExcuse:
 		return r.Last.DescribeLostExcuse(version)
+	case r.Leak != "" && !r.IsKept:
+		return "Nothing shows that " + version + " is free of this: " + r.Leak
 	}
 	return ""
 }

@@ -17,6 +17,8 @@ const (
 	StartTime = 10 * time.Minute
 	// TimeToShow is how long the series of a version may take to appear.
 	TimeToShow = 2 * time.Minute
+	// timeToLeak is how long most leaks take to show.
+	timeToLeak = 20 * time.Minute
 	// maxSentenceBytes keeps the ledger small.
 	maxSentenceBytes = 200
 )
@@ -32,6 +34,8 @@ type Watch struct {
 	Kept func(rules.Evaluation) bool
 	// FollowsHarm means that the version before did harm. To have inherited that is no excuse.
 	FollowsHarm bool
+	// LeakBefore is the Leak of the version before.
+	LeakBefore string
 	// SuccessorFrom is since when the next version may have run unannounced; zero: it hasn't.
 	SuccessorFrom time.Time
 }
@@ -46,6 +50,9 @@ func (r Record) WithWatch(w Watch) Record {
 		if e.EvaluatedInstant.After(r.At) && (w.HasServed || e.Verdict == rules.VerdictBreached) {
 			r.At = e.EvaluatedInstant
 		}
+		if spec.Kind == rules.KindResources && e.Verdict == rules.VerdictBreached {
+			r.Leak = describe(e)
+		}
 		finding := w.weigh(spec, e)
 		isKept := w.Kept(e) && !w.isGrave() && finding != otherCause
 		r.IsKept = r.IsKept || isKept
@@ -59,6 +66,9 @@ func (r Record) WithWatch(w Watch) Record {
 			r.Since, r.WaitsUntil = e.Attribution.BeganAt, guard.EndOfLateWait(e)
 			r.NeverStarted = spec.WatchesLife() && e.Verdict == rules.VerdictBreached && !w.HasServed && e.Attribution.BeganAt.Before(w.LiveAt.Add(TimeToShow))
 		}
+	}
+	if w.EndedAt.Sub(w.LiveAt) < min(timeToLeak, time.Duration(w.Plan.BakeDuration)) {
+		r.Leak = cmp.Or(r.Leak, w.LeakBefore)
 	}
 	r.WasBrief = !w.HasServed && w.EndedAt.Sub(w.LiveAt) < min(TimeToShow, time.Duration(w.Plan.BakeDuration))
 	if !w.HasServed && !r.IsExcused {

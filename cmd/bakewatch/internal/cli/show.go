@@ -35,7 +35,7 @@ func (p *Program) setUpWatchPrintingCommand(cmd *cobra.Command, print func(w wat
 		if err != nil {
 			return withErrorHint(err, "a service appears with its first deployment; to see those that have a plan: bakewatch list --protection")
 		}
-		if w.PreparedCandidate != nil { // it has no ruling to explain
+		if w.PreparedCandidate != nil || w.WatchSeq == 0 { // it has no ruling to explain
 			print = p.printWatch
 		}
 		return print(w, formatWatchRefArguments(ref))
@@ -71,6 +71,9 @@ func (p *Program) printWatch(w watcher.WatchView, reference string) error {
 		}
 		out.printSection("Rules", nil)
 		out.printTable("  ", nil, rows)
+	}
+	if w.WatchSeq == 0 { // an event that has no watch
+		return nil
 	}
 	out.printLine(noStyle, "")
 	out.printLine(faintStyle, "Watch %d, event %s, since %s. Evidence: bakewatch explain %s", w.WatchSeq, w.EventID, formatTimeWithAge(w.OpenedAt, p.now()), reference)

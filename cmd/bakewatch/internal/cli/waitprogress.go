@@ -27,6 +27,9 @@ func (w *watchWaiter) printProgressIfDue(requestError error) {
 
 // describeWatchProgress returns such as "checkout 2.4.0: 12m left. 5xx healthy (0.2%), latency inconclusive."
 func describeWatchProgress(view watcher.WatchView, now time.Time) string {
+	if view.WatchSeq == 0 && view.VersionText != "" {
+		return view.Lane.Service + ": " + view.VersionText
+	}
 	left := func(until time.Time) string { return phrase.Duration(until.Sub(now).Round(time.Second)) + " left" }
 	status, state := newWatchStatus(view, now), "Waiting for a clear result"
 	switch q := view.Question; {

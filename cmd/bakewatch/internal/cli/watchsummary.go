@@ -41,6 +41,9 @@ func newWatchStatus(w watcher.WatchView, now time.Time) messages.WatchStatus {
 }
 
 func (s watchSummarizer) summarizeWatch() watchSummary {
+	if s.WatchSeq == 0 && s.EventID != "" && s.PreparedCandidate == nil {
+		return s.summarizeQueuedEvent()
+	}
 	summary := s.summarizePhase()
 	s.addControls(&summary)
 	s.addLateRollback(&summary)
@@ -58,6 +61,14 @@ func (s watchSummarizer) summarizeWatch() watchSummary {
 		summary.details = append(summary.details, s.Lane.Service+" was renamed to "+s.RenamedTo+".")
 	}
 	return summary
+}
+
+func (s watchSummarizer) summarizeQueuedEvent() watchSummary {
+	subject := fmt.Sprintf("%s %s (%s)", s.Lane.Service, s.Version, s.Lane.Environment)
+	if s.Outcome != "" {
+		return watchSummary{headline: subject + " was never watched.", details: []string{s.Reason}}
+	}
+	return watchSummary{headline: subject + " waits.", details: []string{s.VersionText}}
 }
 
 func (s watchSummarizer) summarizePhase() watchSummary {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,8 @@ func TestReleasedJournalFoldsAsItDid(t *testing.T) {
 	_, entries := openReleasedJournal(t)
 	expectRecordedFold(t, entries, "7161eb92/folded.jsonl.gz")
 }
+
+var removedFields = regexp.MustCompile(`\.(TaskLabel|TaskFinding|EndsConstant)$`)
 
 func expectRecordedFold(t *testing.T, entries []watcher.Entry, recording string) {
 	t.Helper()
@@ -43,7 +46,8 @@ func expectRecordedFold(t *testing.T, entries []watcher.Entry, recording string)
 		maps.DeleteFunc(want, func(_, value string) bool { return value == "" })
 		var wrong []string
 		for path, value := range want {
-			if have[path] != value {
+			isUnusedAndGone := have[path] == "" && (value == `""` || value == "false") && removedFields.MatchString(path)
+			if have[path] != value && !isUnusedAndGone {
 				wrong = append(wrong, fmt.Sprintf("%s was %s, is %s", path, value, have[path]))
 			}
 		}

@@ -164,7 +164,9 @@ func (r AftermathResult) countResult(ts tallies, back rollback) {
 		return m.Audience == actions.AudiencePage && m.Topic == string(watcher.EntryRollbackVerification) && m.Version == back.from.name
 	})
 	doneAt := showsAt + back.from.rollbackTakes + tick
+	older := r.suffered[back.from.firstWorkAt-minute].failing
 	switch {
+	case older >= harmfulShare && older < graveShare && r.suffered[doneAt].failing <= older && r.suffered[back.at].failing > older: // it has worked
 	case showsAt+timeToTell > back.from.liveAt+back.from.life: // the next release came too soon
 	case !r.hadHarm(0, doneAt):
 		ts.add(falseResult, toldAt != forever)

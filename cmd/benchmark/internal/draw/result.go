@@ -26,7 +26,6 @@ type Result struct {
 
 	pages          []actions.Message
 	target         string // of the rollback
-	wasTaskNamed   bool
 	wasBlamed      bool
 	failedRequests float64 // until the rollback
 
@@ -78,7 +77,6 @@ func (r *Result) recordEntry(entries []watcher.Entry) {
 	}
 	r.outcome.RecordEntry(entries)
 	r.fingerprint.addEntry(e)
-	r.wasTaskNamed = r.wasTaskNamed || e.NoteTopic == watcher.NoteTopicTask
 	r.wasBlamed = r.wasBlamed || blamesDeployment(e)
 	if e.Lane.Service == watched && e.Kind == watcher.EntryRollbackDecided {
 		r.target = e.Ruling.RollbackTarget.Version

@@ -108,6 +108,10 @@ func (c comparer) findDifference(t telling, plain, retold told) string {
 	for i, v := range c.story.versions {
 		isLast := i == len(c.story.versions)-1
 		want, got := *plain.accounts[i], *retold.accounts[i]
+		isGuess := t.delay > longestProvenDelay && !c.story.service.hasVersions
+		if isGuess && v.isBad() && got.pages > 0 && len(got.restored) == 0 && !slices.ContainsFunc(got.outcomes, isPass) {
+			return "" // people are asked, and the rest is another story
+		}
 		if got.isFollowedEarly { // a person's order is about the announced version by then
 			got.mayGoBack = want.mayGoBack
 		}

@@ -15,6 +15,8 @@ const (
 	longestLead  = 29 * minute
 	longestDelay = 15 * minute
 	clockError   = 2 * minute
+	// longestProvenDelay is for a service without a label. After it, the start is a guess.
+	longestProvenDelay = 5 * minute
 	// catchUpTime is how long a decision may take after an event that came late.
 	catchUpTime = 2 * minute
 

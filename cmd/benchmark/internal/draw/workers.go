@@ -93,11 +93,11 @@ func asSidekiq(metric string, labels []string) (string, []string) {
 }
 
 // FalseAlarmsHead begins a table of Markdown, whose rows come from FormatFalseAlarms.
-const FalseAlarmsHead = "| healthy releases of | releases | passed | paged | rolled back | chat hears of a task |\n|---|---|---|---|---|---|\n"
+const FalseAlarmsHead = "| healthy releases of | releases | passed | paged | rolled back |\n|---|---|---|---|---|\n"
 
 // FormatFalseAlarms returns one row.
 func FormatFalseAlarms(name string, all []Result) string {
 	rs := results(all)
-	return fmt.Sprintf("| %s | %d | %d | %d | %d | %d |\n", name, len(rs),
-		rs.count(Result.hasPassed), rs.count(Result.isPaged), rs.count(Result.isRolledBack), rs.count(func(r Result) bool { return r.wasTaskNamed }))
+	return fmt.Sprintf("| %s | %d | %d | %d | %d |\n", name, len(rs),
+		rs.count(Result.hasPassed), rs.count(Result.isPaged), rs.count(Result.isRolledBack))
 }

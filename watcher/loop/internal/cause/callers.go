@@ -17,8 +17,6 @@ import (
 const (
 	// directoryLifetime is how long a changed depends_on may go unnoticed. Listing all plans for each watch would cost more than its queries.
 	directoryLifetime = time.Minute
-	// toldLifetime outlasts the looks of watches that began together.
-	toldLifetime = 30 * time.Minute
 	// ownReleaseTime is how near to its trouble a caller's own release explains that.
 	ownReleaseTime = 5 * time.Minute
 )
@@ -29,13 +27,6 @@ type callerSearch struct {
 	release   callers.Release
 	dueAt     time.Time
 	isRunning bool
-}
-
-// toldCaller is a finding that some chat has had.
-type toldCaller struct {
-	callers.Finding
-	environment string
-	chat        []string
 }
 
 type datedDirectory struct {
@@ -103,11 +94,8 @@ func (f *Finder) startLook(h *lanes.State, s *callerSearch, d *directory, at tim
 			if err != nil {
 				f.Loop.Log.Info("reading the service's callers failed", "lane", lane.String(), "err", err)
 			}
-			report := &callers.Report{WatchSeq: w.Seq, Findings: ended}
-			found := f.weighRises(w, s, rises, at)
-			f.addFindings(report, w, found)
-			if len(report.Findings) > 0 && f.Apply(ctx, lane, watcher.LaneInput{Callers: report}) == nil { // or the next look finds them again
-				f.rememberTold(w, found, at)
+			if found := append(ended, f.weighRises(w, s, rises, at)...); len(found) > 0 {
+				_ = f.Apply(ctx, lane, watcher.LaneInput{Findings: &watcher.Findings{WatchSeq: w.Seq, Callers: found}}) // the next look finds them again
 			}
 		})
 	})
@@ -149,25 +137,4 @@ func (s *survey) listOtherDeployments(services []string, own string) (some []gua
 		}
 	}
 	return some
-}
-
-// addFindings marks those that the same chat has had from another watch.
-func (f *Finder) addFindings(report *callers.Report, w *watcher.Watch, found []callers.Finding) {
-	for _, finding := range found {
-		report.Findings = append(report.Findings, finding)
-		isTold := slices.ContainsFunc(f.toldCallers, func(t toldCaller) bool {
-			return t.environment == w.Deployment.Environment && t.IsSameNews(finding) && slices.Equal(t.chat, w.Plan.NotificationChannels.ChatChannels)
-		})
-		hasOtherCause := finding.Outage != "" || finding.OtherRelease != ""
-		if isTold && hasOtherCause {
-			report.Told = append(report.Told, finding.Caller)
-		}
-	}
-}
-
-func (f *Finder) rememberTold(w *watcher.Watch, found []callers.Finding, at time.Time) {
-	f.toldCallers = slices.DeleteFunc(f.toldCallers, func(t toldCaller) bool { return at.Sub(t.Since) > toldLifetime })
-	for _, finding := range found {
-		f.toldCallers = append(f.toldCallers, toldCaller{finding, w.Deployment.Environment, w.Plan.NotificationChannels.ChatChannels})
-	}
 }

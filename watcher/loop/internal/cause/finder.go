@@ -42,7 +42,6 @@ type Finder struct {
 	callerSearches lanes.Slots[*callerSearch]
 	callerSlot     chan struct{}
 	directories    map[string]datedDirectory // by environment
-	toldCallers    []toldCaller
 }
 
 // New returns a finder that has nothing under way.

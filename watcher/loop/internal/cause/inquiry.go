@@ -53,8 +53,8 @@ func (f *Finder) Attribute(_ context.Context, r rounds.Round) (waits []rounds.Wa
 		if e.Verdict != rules.VerdictBreached || rule.Case == nil {
 			continue
 		}
-		if *inquiries == nil {
-			*inquiries = make([]inquiry, len(r.Evaluations))
+		if missing := len(r.Evaluations) - len(*inquiries); missing > 0 { // a watch may gain a rule
+			*inquiries = append(*inquiries, make([]inquiry, missing)...)
 		}
 		rule.CompleteCase()
 		b, q := newBreach(r.Lane, rule, e), &(*inquiries)[i]

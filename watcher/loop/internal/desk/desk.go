@@ -82,11 +82,11 @@ func (d *Desk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watche
 	}
 	last := uint64(0)
 	err = d.cfg.Loop.Call(ctx, func(context.Context) error {
-		if queued, isQueued := d.findQueuedEvent(ref); isQueued {
+		found, h, err := d.findWatch(ref)
+		if queued, isQueued := d.findQueuedEvent(ref); isQueued && (queued.Outcome == "" || err != nil) {
 			view = queued
 			return nil
 		}
-		found, h, err := d.findWatch(ref)
 		if err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func (d *Desk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watche
 	if err != nil {
 		return view, err
 	}
-	if view.Outcome != "" {
+	if view.Outcome != "" && view.WatchSeq != 0 {
 		view = d.addLaterEvents(ctx, ref, d.completeEndedWatchView(ctx, view, last))
 	}
 	view.Release, view.Hold = d.ReleaseOf(view), d.cfg.HoldOf(view.Lane)

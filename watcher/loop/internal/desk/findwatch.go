@@ -41,19 +41,12 @@ func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State,
 	return watcher.WatchView{}, nil, d.watchNotFoundError(ref)
 }
 
-// findQueuedEvent shows an event that waits for its instances as a watch without a number, so that tools can wait for it.
+// findQueuedEvent shows an event that waits for its instances, or has waited in vain, as a watch without a number.
 func (d *Desk) findQueuedEvent(ref watcher.WatchRef) (watcher.WatchView, bool) {
 	for _, h := range d.cfg.Lanes.All {
-		events := h.Ledger.Queue.WithoutFailures().Events
-		i := slices.IndexFunc(events, func(e rules.Deployment) bool { return e.EventID == ref.NumberEventIDOrService })
-		if i < 0 || h.OpenWatch == nil || !isInScope(d.cfg.Names(), ref, h.ID) {
-			continue
+		if view, isFound := h.ViewQueuedEvent(ref.NumberEventIDOrService, d.cfg.Loop.Now()); isFound && isInScope(d.cfg.Names(), ref, h.ID) {
+			return view, true
 		}
-		event := events[i]
-		return watcher.WatchView{
-			EventID: event.EventID, Lane: h.ID, Version: event.Version, Phase: watcher.PhaseRollingOut, OpenedAt: event.OccurredAt, Deployment: &event,
-			VersionText: fmt.Sprintf("%s hasn't appeared yet. The watch of %s goes on until it does.", event.Version, h.OpenWatch.Deployment.Version),
-		}, true
 	}
 	return watcher.WatchView{}, false
 }

@@ -47,7 +47,7 @@ func (x *environmentIndex) Put(l *watcher.Lane, isOwn bool) {
 	defer x.mu.Unlock()
 	m := x.byID[l.ID]
 	switch {
-	case l.LastEntrySeq == 0, m != nil && m.lane == l: // an empty lane may stand in for another partition's
+	case l.LastEntrySeq == 0 && len(l.Ledger.Rows) == 0, m != nil && m.lane == l: // an empty lane may stand in for another partition's
 		return
 	case m == nil:
 		m = x.add(l.ID)

@@ -116,7 +116,7 @@ func (h *State) follow() {
 	h.Evaluator.FollowRollout(rollout)
 	h.Evaluator.FollowAcceptances(accepted)
 	h.Evaluator.FollowReports(h.judged.Reports())
-	h.Evaluator.FollowCallers(h.judged.Callers)
+	h.Evaluator.FollowFindings(h.judged.Callers, h.judged.OwnSigns)
 }
 
 // HasBegun reports whether the first evaluation of the open watch is due.

@@ -1,5 +1,5 @@
 // Package signs looks at the services' own counters of failures now and then, and hands what has risen to their lanes.
-// It works beside the rules, so a query that is slow or fails changes no verdict.
+// It works beside the rules, so a query that is slow or fails holds none of them up.
 package signs
 
 import (
@@ -63,11 +63,12 @@ type search struct {
 // Look is a stage. It starts a look that is due. Only a watch's first breach waits for one.
 func (f *Finder) Look(_ context.Context, r rounds.Round) []rounds.Wait {
 	w := r.Lane.OpenWatch
-	if w.Plan.OwnSigns == "" || r.VerifiesRollback || len(w.OwnSigns) >= ownsigns.MaxSigns {
+	isFull := len(w.OwnSigns) >= ownsigns.MaxSigns && !hasClaim(w)
+	if w.Plan.OwnSigns == "" || r.VerifiesRollback || isFull {
 		return nil
 	}
 	s, server := f.searchOf(r), f.serverOf(w.Plan.PrometheusName)
-	isBreached := slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBreached })
+	isBreached := !hasClaim(w) && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBreached })
 	switch {
 	case s.isRunning:
 	case isBreached && !s.hasSeenBreach && server.breachTurns.AllowN(r.Now, 1):
@@ -85,6 +86,8 @@ func (f *Finder) Look(_ context.Context, r rounds.Round) []rounds.Wait {
 	}
 	return []rounds.Wait{{For: "the service's own signs", IsOver: func() bool { return !s.isAwaited(f.Loop.Now()) }}}
 }
+
+func hasClaim(w *watcher.Watch) bool { return len(ownsigns.ListClaims(w.OwnSigns)) > 0 }
 
 // isAwaited also ends if the clock is set back.
 func (s *search) isAwaited(now time.Time) bool {
@@ -141,8 +144,8 @@ func (f *Finder) start(r rounds.Round, s *search, look lookFunc) {
 		found, err := s.run(config, ask, look, at)
 		f.Loop.Send(func(ctx context.Context) {
 			f.countFailure(s, evaluator.Lane, err)
-			if len(found) > 0 {
-				_ = f.Apply(ctx, evaluator.Lane, watcher.LaneInput{OwnSigns: &ownsigns.Report{WatchSeq: w.Seq, Signs: found}}) // the next look finds them again
+			if len(found) > 0 || err == nil && hasClaim(w) {
+				_ = f.Apply(ctx, evaluator.Lane, watcher.LaneInput{Findings: &watcher.Findings{WatchSeq: w.Seq, Counters: &found}}) // the next look finds them again
 			}
 			wasAwaited := s.isAwaited(f.Loop.Now())
 			s.isRunning, s.awaitedUntil = false, time.Time{}

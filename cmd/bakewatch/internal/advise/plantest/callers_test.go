@@ -8,6 +8,7 @@ import (
 const (
 	webCallsShop  = "bake = '20m'\nweb: depends_on = ['shop']\n"
 	passesInTime  = "advance 21m\nexpect outcome passed\nexpect pages 0\nexpect no rollback\n"
+	asksAboutWeb  = "advance 6m\nexpect ruling ask\nexpect message \"Its caller web got worse with this release. Roll back to 1.0?\" to=pager\n"
 	namesNoCaller = passesInTime + "expect no message topic=callers"
 )
 
@@ -22,27 +23,21 @@ func TestCallersAreJudged(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"one fails": {
 			withRelease(brokenWeb), webCallsShop,
-			"advance 6m\nexpect message \"In web, 30.1% of requests fail\" topic=callers to=chat\nexpect message \"In shop itself, 0.2% of requests fail\"\n" +
-				"advance 14m30s\nexpect outcome passed\nexpect pages 0\nexpect message \"Its caller web got worse\" topic=closed",
+			asksAboutWeb + "expect message \"In web, 30.1% of requests fail\"\nadvance 60m\nexpect outcome left\nexpect no rollback",
 		},
 		"one is slow": {withRelease(steady("web", slowerBy(4).during(0.5, never))), webCallsShop, "advance 7m\nexpect message \"In web, requests take 288ms\""},
-		"one recovers": {
-			withRelease(steady("web", failingBy(0.3).during(0, 8))), webCallsShop, passesInTime + "expect message \"That ended after 8m\" topic=closed",
+		"the question ends with the trouble": {
+			withRelease(steady("web", failingBy(0.3).during(0, 8))), webCallsShop, asksAboutWeb + "advance 30m\nexpect outcome passed",
 		},
-		"they call each other": {
-			withRelease(brokenWeb), webCallsShop + "shop: depends_on = ['web']\n", passesInTime + "expect message \"Its caller web\" topic=callers",
-		},
+		"they call each other": {withRelease(brokenWeb), webCallsShop + "shop: depends_on = ['web']\n", asksAboutWeb},
 		"another has no data": {
 			withRelease(brokenWeb, process{"cart", "7", longAgo, longAgo + 1, nil}), webCallsShop + "cart: depends_on = ['shop']\n",
-			passesInTime + "expect message \"Its caller web\" topic=callers\nexpect no message \"cart\"",
+			asksAboutWeb + "expect no message \"cart\"",
 		},
-		"the plan asks": {
-			withRelease(brokenWeb), webCallsShop + "shop: callers = 'ask'\n",
-			"advance 6m\nexpect ruling ask\nexpect message \"Its caller web got worse with this release. Roll back to 1.0?\" to=pager\nadvance 60m\nexpect no rollback",
-		},
-		"the question ends with the trouble": {
-			withRelease(steady("web", failingBy(0.3).during(0, 8))), webCallsShop + "shop: callers = 'ask'\n",
-			"advance 6m\nexpect ruling ask\nadvance 30m\nexpect outcome passed",
+		"the plan lists the rule": {withRelease(brokenWeb), webCallsShop + "shop: callers = 'ask'\n", asksAboutWeb},
+		"the plan only notifies": {
+			withRelease(brokenWeb), webCallsShop + "shop: callers = 'notify'\n",
+			passesInTime + "expect message \"In web, 30.1% of requests fail\" topic=callers to=chat\nexpect message \"Its caller web got worse\" topic=closed",
 		},
 		"a plan that asks passes in time": {withRelease(steady("web")), webCallsShop + "shop: callers = 'ask'\n", namesNoCaller},
 		"it is switched off":              {withRelease(brokenWeb), webCallsShop + "shop: callers = 'off'\n", namesNoCaller},
@@ -58,22 +53,21 @@ func TestCallersAreJudged(t *testing.T) {
 		},
 		"it has a release of its own": {
 			withRelease(process{"web", "7", longAgo, 0, nil}, process{"web", "8", 0, never, []mishap{failingBy(0.3)}}), webCallsShop,
-			"announce 8 service=web by=eve\nadvance 15m\nexpect no message topic=callers",
+			"announce 8 service=web by=eve\nadvance 15m\nexpect no message \"Its caller\"",
 		},
 		"a shared outage": {
 			withRelease(brokenWeb, steady("blog", failingBy(0.3).during(0, never)), steady("wiki", failingBy(0.2).during(0, never))),
-			webCallsShop + "shop: callers = 'ask'\n", passesInTime + "expect message \"looks like a shared outage\" topic=callers",
+			webCallsShop, passesInTime + "expect message \"looks like a shared outage\" topic=closed",
 		},
 		"two dependencies are released together": {
 			withRelease(brokenWeb, process{"cart", "7", longAgo, 0, nil}, process{"cart", "8", 0, never, nil}), "bake = '20m'\nweb: depends_on = ['shop', 'cart']\n",
-			"advance 45s\nannounce 8 service=cart by=eve\nadvance 21m\n" +
-				"expect message \"either release may be the cause\" topic=closed\nexpect no message topic=callers", // shop's watch has told it
+			"advance 45s\nannounce 8 service=cart by=eve\nadvance 8m\nexpect ruling ask\nexpect no rollback",
 		},
 	})
 }
 
 func TestManyCallersMakeOneMessage(t *testing.T) {
-	line := timeline{releases(), "", "advance 6m\nexpect message \"web4 and 7 more got worse\" topic=callers"}
+	line := timeline{releases(), "", "advance 6m\nexpect message \"web4 and 7 more got worse\" to=pager\nexpect pages 1"}
 	for i := range 12 {
 		name := fmt.Sprintf("web%x", i)
 		line.processes = append(line.processes, steady(name, failingBy(0.3).during(0, never)))

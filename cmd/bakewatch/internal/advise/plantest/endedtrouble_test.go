@@ -62,7 +62,7 @@ func TestEarlierTroubleExcusesOnlyWhileItLasts(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"its own errors outlast the dependency's": {
 			append(after(outage, failingBy(0.2), failingBy(0.36).during(0, 4)), payments(4)), dependsOnPayments,
-			"advance 4m\nexpect ruling notify\nadvance 5m\nexpect ruling ask\nadvance 20m\nexpect no rollback",
+			"advance 4m\nexpect ruling ask\nadvance 5m\nexpect ruling ask\nadvance 20m\nexpect no rollback",
 		},
 		"the dependency still fails": {append(after(outage, outage), payments(never)), dependsOnPayments, "advance 20m\nexpect ruling notify"},
 		"both recover":               {append(after(outage, outage.during(0, 4)), payments(4)), dependsOnPayments, "advance 40m\nexpect outcome passed\nexpect no message \"Roll back to\""},

@@ -114,6 +114,10 @@ func (r *testRun) checkNoRollback() error {
 			return unmetExpectationError(fmt.Sprintf("there was a rollback to %s earlier, of %s %s; if that is right, expect it before the next announce", b.watch.rollbackTarget, b.lane, b.watch.version))
 		}
 	}
+	isUnexpected := slices.ContainsFunc(r.rollbacks, func(b recordedRollback) bool { return b.watch == r.currentWatch() })
+	if !isUnexpected && len(r.simulation.Lane(r.currentLane).Ledger.Queue.Events) > 0 { // the test has gone on to a version that waits
+		return nil
+	}
 	return r.checkRollbackTarget("")
 }
 

@@ -86,7 +86,7 @@ func hourlyBursts(now int) string {
 	return text + fmt.Sprintf(" 2400+%dx15\n", now)
 }
 
-func TestOwnSignsOnlyTellChat(t *testing.T) {
+func TestOwnSignsOnlyTellChatIfARuleSeesErrors(t *testing.T) {
 	t.Parallel()
 	for name, story := range testsize.Cases(map[string]signStory{
 		"writes fail":                    {series: failingWrites, steps: namesSign(`writes_total{result="error"} counts 120 a minute, up from 0`) + `expect message "Too little of its past"` + "\n" + `expect message "[[rule]]"`},
@@ -101,7 +101,7 @@ func TestOwnSignsOnlyTellChat(t *testing.T) {
 		"they are switched off":          {plan: "own_signs = false", series: failingWrites, steps: namesNoSign},
 		"a mesh counts requests":         {plan: "preset = 'istio'", series: failingWrites, steps: "advance 6m\nexpect message \"writes_total\""},
 		"they are another environment's": {plan: "select.match = { job = '$service', env = 'eu' }", series: failingWrites, steps: "advance 6m\nexpect no message \"writes_total\""},
-		"no rule counts requests":        {plan: "preset = ''\nrule = [{ kind = 'query', expr = 'sum(up)', min = 1 }]", series: failingWrites, steps: namesSign("writes_total")},
+		"no rule counts requests":        {plan: "preset = ''\nrule = [{ kind = 'query', expr = 'sum(up)', min = 1 }]", series: failingWrites, steps: "advance 11m\nexpect ruling ask\nexpect message \"writes_total\" to=pager"},
 	}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -46,9 +46,17 @@ func TestALateEventCountsFromTheRollout(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"all requests fail": {replacedAt(-4, failingBy(1)), "", "advance 2m\nexpect rollback 1.0"},
 		"a tenth fails":     {replacedAt(-14, failingBy(0.1)), "", "advance 2m\nexpect rollback 1.0"},
-		"without a label":   {relabelled(-6, "", "", failingBy(0.3)), "", "advance 2m\nexpect rollback 1.0"},
+		"without a label":   {relabelled(-4, "", "", failingBy(0.3)), "", "advance 2m\nexpect rollback 1.0"},
+		"33m, and bad":      {replacedAt(-33, failingBy(0.1)), "", "advance 3m\nexpect rollback 1.0"},
+		"33m, and good":     {replacedAt(-33), "", "advance 11m\nexpect outcome passed\nexpect pages 0"},
+		"a restart long before is a guess": {
+			relabelled(-8, "", "", failingBy(0.3)), "", "advance 9m\nexpect ruling ask\nexpect no rollback",
+		},
+		"a rollout after the event ends the guess": {
+			[]process{runs("", longAgo, -8), runs("", -8, 2), runs("", 2, never, failingBy(0.5))}, "", "advance 9m\nexpect rollback 1.0",
+		},
 		"without a label, and above a limit": {
-			relabelled(-6, "", "", failingBy(0.3)), "[[rule]]\nkind = 'error-rate'\nmax = '2%'\nseverity = 'critical'\n", "advance 2m\nexpect rollback 1.0",
+			relabelled(-4, "", "", failingBy(0.3)), "[[rule]]\nkind = 'error-rate'\nmax = '2%'\nseverity = 'critical'\n", "advance 2m\nexpect rollback 1.0",
 		},
 		"a prompt fix for what began with a restart": {
 			[]process{runs("", longAgo, -8), runs("", -8, 0, failingBy(0.4)), runs("", 0, never)}, "", "advance 14m\nexpect outcome passed\nexpect pages 0",
@@ -126,9 +134,9 @@ func TestAConstantLabelIsNoticed(t *testing.T) {
 }
 
 func TestALabelThatChangesWasNoConstant(t *testing.T) {
-	// Bakewatch knows no version of cart. It restarts, and its first release comes some minutes after its event.
+	// Bakewatch knows no version of cart, but its label has changed before. It restarts, and its first release comes some minutes after its event.
 	cart := func(restart, release float64, label string, mishaps ...mishap) []process {
-		return append(replacedAt(0), process{"cart", "0.9", longAgo, restart, nil}, process{"cart", "0.9", restart, release, nil}, process{"cart", label, release, never, mishaps})
+		return append(replacedAt(0), process{"cart", "0.8", longAgo, -40, nil}, process{"cart", "0.9", -40, restart, nil}, process{"cart", "0.9", restart, release, nil}, process{"cart", label, release, never, mishaps})
 	}
 	const (
 		announce = "announce 2.0 by=eve service=cart\n"
@@ -141,15 +149,15 @@ func TestALabelThatChangesWasNoConstant(t *testing.T) {
 		"the restart follows the event": {cart(1, 5, "2.0", failingBy(0.3)), "", announce + "advance 9m" + goesBack},
 		"in another spelling":           {cart(-3, 2, "v2.0", failingBy(0.3)), "", announce + "advance 6m" + goesBack},
 		"under another name": {
-			cart(-3, 2, "1.0", failingBy(0.3)), "", "announce 4f9c2ab by=eve service=cart\nadvance 7m\nexpect ruling ask\nexpect no rollback",
+			cart(-3, 2, "1.0", failingBy(0.3)), "", "announce 4f9c2ab by=eve service=cart\nadvance 7m\nexpect message to=pager\nexpect no rollback",
 		},
 		"a real constant stays beside a passing stranger": {
 			append(relabelled(0, "0.1.0", "0.1.0"), runs("debug", 4, 6, mishap{from: longAgo, until: never, isIdle: true})), "",
-			"advance 14m\nexpect outcome passed\nexpect pages 0\nexpect no message \"after all\"",
+			"advance 14m\nexpect outcome passed\nexpect pages 0",
 		},
 		"healthy: its bake begins when it comes": {
 			cart(-3, 6, "2.0"), "",
-			announce + "advance 14m\nexpect message \"has changed after all\" to=chat\nexpect outcome open\nadvance 6m\nexpect outcome passed\nexpect pages 0",
+			announce + "advance 14m\nexpect outcome open\nadvance 6m\nexpect outcome passed\nexpect pages 0",
 		},
 	})
 }

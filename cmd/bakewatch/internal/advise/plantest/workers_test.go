@@ -27,26 +27,21 @@ func loadTask(name string, before, after, failing float64) string {
 const (
 	bakesWorker  = "announce 1.1 by=ana\nadvance 17m\n"
 	passesWorker = bakesWorker + "expect outcome passed\nexpect pages 0\n"
-	byTask       = "select.route_labels = ['worker']"
 )
 
-func TestWhatOnlyOneTaskShowsGoesToChatUnlessThePlanNamesTheLabel(t *testing.T) {
+func TestATypeOfTaskIsJudgedAsARoute(t *testing.T) {
 	runInParallel(t, false)
 	usual := loadTask("Sync", 3000, 3000, 60) + loadTask("Mail", 600, 600, 0) +
 		"load 30s from -7201s\n  sidekiq_jobs_failed_total{job=\"shop\", instance=\"1.0\", version=\"1.0\", queue=\"default\", worker=\"Sync\"} 0+60x240 stale\n"
 	stops, fails := loadTask("Clean", 200, 0, 0)+loadTask("Digest", 100, 0, 0), loadTask("Bill", 6, 6, 6)
-	const silent = passesWorker + "expect no message topic=task"
+	const asks = bakesWorker + "expect ruling ask\nexpect message "
 	for _, c := range []struct{ plan, script string }{
-		{"", stops + passesWorker + "expect message \"Clean has lost\" topic=task\nexpect message \"Digest\" topic=closed"},
-		{"", fails + passesWorker + "expect message \"Bill fails 100%\" topic=task\nexpect message \"Bill fails\" topic=closed"},
-		{"", loadTask("Bill", 900, 900, 900) + bakesWorker + "expect rollback 1.0\nexpect message \"Bill fails 100%\""},
-		{"", loadTask("New", 0, 900, 900) + bakesWorker + "expect rollback 1.0"},
-		{"", loadTask("Small", 6, 0, 0) + passesWorker + "expect message \"Small has lost\" topic=task"},
-		{"", loadTask("Rare", 0.1, 0, 0) + silent},
-		{byTask, loadTask("Rare", 0.1, 0, 0) + silent},
-		{byTask, stops + bakesWorker + "expect message \"Clean has lost\" to=team-chat\nexpect no message topic=task"},
-		{byTask, fails + bakesWorker + "expect rollback 1.0"},
-		{"select.route_labels = []", stops + fails + silent},
+		{"", stops + asks + `"Clean has lost"`},
+		{"", fails + bakesWorker + "expect rollback 1.0\nexpect message \"Bill fails 100%\""},
+		{"", loadTask("New", 0, 900, 900) + asks + `"New fails 100%"`},
+		{"", loadTask("Small", 6, 0, 0) + asks + `"Small has lost"`},
+		{"", loadTask("Rare", 0.1, 0, 0) + passesWorker},
+		{"select.route_labels = []", stops + fails + passesWorker},
 	} {
 		requireWorkerPass(t, c.plan, usual+c.script)
 	}
@@ -102,7 +97,7 @@ func TestFlakyTaskThatRunsMoreOftenIsNoRegression(t *testing.T) {
 	requireWorkerPass(t, "", usual+loadTask("Hook", 100, 500, 400)+bakesWorker+"expect rollback 1.0")
 }
 
-func TestASlowNewTaskCountsInTheSumUnlessThePlanNamesTheLabel(t *testing.T) {
+func TestASlowTaskIsJudgedByItsOwnPast(t *testing.T) {
 	runInParallel(t, false)
 	task := func(name, version string, runs, seconds float64) (text string) {
 		add := func(metric, label string, step float64) {
@@ -123,8 +118,8 @@ func TestASlowNewTaskCountsInTheSumUnlessThePlanNamesTheLabel(t *testing.T) {
 	past := "load 30s from -7201s\n" + task("Sync", "1.0", 600, 0.2) + task("Mail", "1.0", 300, 0.05) + "load 30s\n"
 	export := task("Export", "1.1", 150, 5)
 	const goesBack = bakesWorker + "expect rollback 1.0"
-	requireWorkerPass(t, "", past+task("SyncJob", "1.1", 600, 2)+task("Mail", "1.1", 300, 0.05)+goesBack)
-	requireWorkerPass(t, byTask, past+task("Sync", "1.1", 600, 0.2)+task("Mail", "1.1", 300, 0.05)+export+passesWorker)
+	requireWorkerPass(t, "", past+task("SyncJob", "1.1", 600, 2)+task("Mail", "1.1", 300, 0.05)+bakesWorker+"expect ruling ask")
+	requireWorkerPass(t, "", past+task("Sync", "1.1", 600, 0.2)+task("Mail", "1.1", 300, 0.05)+export+passesWorker)
 	requireWorkerPass(t, "", past+task("Sync", "1.1", 600, 2)+task("Mail", "1.1", 300, 0.05)+export+goesBack)
 	requireWorkerPass(t, "", past+task("SyncJob", "1.1", 600, 2)+task("MailJob", "1.1", 300, 2)+goesBack)
 }

@@ -79,7 +79,7 @@ func (fc *Forecaster) Forecast(ctx context.Context, s Subject) watcher.Protectio
 	if preview.SuspendedReason != "" {
 		return watcher.Protection{Outcome: "wouldn't be watched", Reason: preview.SuspendedReason}
 	}
-	f := facts{RulingInput: preview.RulingInput, Daemon: fc.Daemon, Switches: fc.Daemon.ReadPlanSwitches(*s.Plan), lacksJournal: fc.Lanes == nil}
+	f := facts{RulingInput: preview.RulingInput, unconfirmedJobs: preview.Opened.Ledger.DescribeUnconfirmedJobs(), Daemon: fc.Daemon, Switches: fc.Daemon.ReadPlanSwitches(*s.Plan), lacksJournal: fc.Lanes == nil}
 	f.Plan = f.Plan.WithoutGuesses()
 	// The executor is first, so that its obstacle is known even if Prometheus takes all the time.
 	f.executor = check{obstacle: s.Obstacle}

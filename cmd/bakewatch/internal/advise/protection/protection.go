@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/phrase"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -22,6 +23,7 @@ type facts struct {
 	errorRules      map[string]check // by name
 	executor        check
 	targetCondition string // empty: the target is known
+	unconfirmedJobs string // a sentence; empty: its releases are confirmed
 	lacksJournal    bool
 }
 
@@ -77,6 +79,11 @@ func (f facts) decideOnFailure() authority.Ruling {
 // decide returns the ruling on a breach of these rules.
 func (f facts) decide(specs ...rules.RuleSpec) authority.Ruling {
 	f.Plan.Rules, f.Evaluations = specs, judge.AssumeBreaches(specs)
+	if f.unconfirmedJobs != "" {
+		for i := range f.Evaluations {
+			guard.Doubt{Name: guard.UnknownVersion, Reason: "A job may have deployed nothing."}.Limit(&f.Evaluations[i])
+		}
+	}
 	return authority.DecideRulingOnBreaches(f.RulingInput)
 }
 
@@ -115,6 +122,9 @@ func (f facts) listObstacles() (sentences []string) {
 		if obstacle := f.errorRules[spec.Name].obstacle; obstacle != "" {
 			sentences = append(sentences, fmt.Sprintf("Rule %s can't work: %s.", phrase.Rule(&f.Plan, spec.Name), obstacle))
 		}
+	}
+	if f.unconfirmedJobs != "" {
+		sentences = append(sentences, f.unconfirmedJobs+" So none passes, or becomes a rollback target.")
 	}
 	if obstacle := f.executor.obstacle; obstacle != "" {
 		sentences = append(sentences, fmt.Sprintf("Executor %s can't work: %s.", f.findAction().ExecutorName, strings.TrimSuffix(obstacle, ".")))

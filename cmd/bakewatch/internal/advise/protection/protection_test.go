@@ -174,6 +174,7 @@ func TestWhatHoldsARollbackBackIsNamed(t *testing.T) {
 		`^would stay live, and drain would run.*\|\|$`: func(f *facts) {
 			f.Plan.Rollbacks[0].IsDeploymentReversible, f.Plan.Rollbacks[0].ExecutorNameIfRollbackImpossible = new(false), "drain"
 		},
+		`Only jobs. So none passes`:                                  func(f *facts) { f.unconfirmedJobs = "Only jobs." },
 		`if people agree\|Spent.\|\|$`:                               func(f *facts) { f.BudgetSpentReason = "Spent." },
 		`^would only be recorded\|For slow requests.* may roll back`: func(f *facts) { f.Plan.Rules[0].EnforcementMode = rules.ModeShadow },
 		`if people agree\|No channel confirms`:                       func(f *facts) { f.Plan.Authorities[0].Power, f.Switches.LacksConfirmingChannel = rules.PowerVeto, true },

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -60,17 +59,9 @@ func (f Folder) renderPlan(service survey.Service, ownRules, frontRules string) 
 	if labels := c.UnusualRouteLabels(); len(labels) > 0 {
 		settings = append(settings, setting{key: "select.route_labels", value: formatList(labels)})
 	}
-	if task := c.Preset.TaskLabel; namesTypeOfTask(c.ExampleValue(task)) && defaults.SeriesSelection.RouteLabels == nil {
-		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
-	}
 	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) +
 		offerProbes(service.Blackbox) + f.renderRollback(c) + ownRules + renderProbeRule(service) + frontRules + offerRefusals(c) + offerScan(service.Scans)
 }
-
-// numberedName is that of a thread or a shard, such as orders-0. After a release, it may stand for other work.
-var numberedName = regexp.MustCompile(`-\d+$`)
-
-func namesTypeOfTask(value string) bool { return value != "" && !numberedName.MatchString(value) }
 
 // renderRollback returns the lines from notifying to rolling back, as comments. They fit the daemon's file from init.
 func (f Folder) renderRollback(c *survey.Candidate) string {

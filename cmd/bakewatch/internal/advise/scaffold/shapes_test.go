@@ -87,10 +87,6 @@ func TestMetricsAreRecognizedByTheirShape(t *testing.T) {
 		},
 		"sidekiq": {
 			`sidekiq_jobs_executed_total{queue="default",worker="Mail"} 9`,
-			[]string{`preset = "sidekiq"`, `select.route_labels = ["worker"]`},
-		},
-		"sidekiq-without-tasks": {
-			`sidekiq_jobs_executed_total 9`,
 			[]string{`preset = "sidekiq"`, "!route_labels"},
 		},
 		"numbered-threads": {

@@ -63,6 +63,9 @@ func (g Gate) adviseOnRollout(ctx context.Context, about watcher.PromotionAdvice
 	case strings.HasPrefix(about.Revision, flaggerRevisionPrefix):
 		return g.adviseFlagger(ctx, rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}, attempt, about)
 	case attempt == rollouts.Attempt{}:
+		if about.Version == "" && last.WatchOutcome == watcher.OutcomePassed && g.IsLatestAndLive(ctx, lane, last.Version) {
+			about.Version = last.Version
+		}
 		return watcher.AdvisePromotion(ctx, g.Owner, about)
 	}
 	view := watcher.WatchView{Lane: lane}
